@@ -71,6 +71,6 @@ export async function startLab(file: object): Promise<{ readonly world: World; r
   const text = JSON.stringify({ version: 1, name: 'lab', ...file })
   const topology = parseLab(LIBRARY_FEATURES, NO_FILE, text, { mode: 'sim' })
   const world = new World({ seed: topology.seed })
-  const options = { world, labClass: InprocLab, say: () => {}, isSilent: true }
+  const options = { world, labClass: InprocLab, log: () => {}, isSilent: true }
   return { world, lab: (await Simulation.start(LIBRARY_FEATURES, topology, options)).lab as InprocLab }
 }

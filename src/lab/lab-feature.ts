@@ -76,7 +76,7 @@ export interface LabNodeKeys extends KeySet {
   /** The kinds of nodes on which the keys have an effect. On other nodes they get a notice, and are not inherited. */
   readonly actOn: 'stacks' | 'stacks and kernel hosts' | 'all nodes'
   /** Mappings in which a node's entries are added to those of `defaults.node`. Any other key replaces its default. */
-  readonly addedUp?: readonly string[]
+  readonly merged?: readonly string[]
   /** Keys that only commands read, from the node's field of the same name. A change does not restart the node. */
   readonly forCommands?: readonly string[]
 }
@@ -170,7 +170,7 @@ export interface SupervisorContext {
   readonly config: NodeConfig
   /** Base directory for the paths in that file. */
   readonly directory: string
-  readonly onLife?: LifeListener | undefined
+  readonly onIncarnation?: LifeListener | undefined
   /** Delays an incarnation while others start. @returns a function to call when the incarnation has started or ended */
   waitToStart?(signal: AbortSignal): Promise<() => void>
   start(config: NodeConfig, options: NodeOptions): Promise<Node>

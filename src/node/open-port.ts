@@ -33,9 +33,9 @@ export async function openPort(
   const several = processors && (await import('./processors/shares.ts'))
   // The others come first, since a program may be sent to them as soon as this port is open.
   await several?.openOtherPorts(processors!, path)
-  const shares = several?.sharePlacement(processors!, path)
+  const placement = several?.sharePlacement(processors!, path)
   return IpcPort.open(
-    { name, version, runtime, shim, arenaId, run: () => loop.run(), pollers, findName, shares },
+    { name, version, runtime, shim, arenaId, run: () => loop.run(), pollers, findName, placement },
     { ...options, path, ...(memory === null ? {} : { memory: memory.fd }) },
   )
 }

@@ -37,11 +37,11 @@ export interface NodeOptions {
 /** Not for programs. */
 export interface StartHooks<Node> {
   /** For the thread of a further processor: joins its node to the first. */
-  readonly follows?: (node: Node) => Promise<void>
+  readonly joinFirst?: (node: Node) => Promise<void>
   /** Called before the node has links, modules or services, so that a watch sees its whole start. */
   readonly onCreated?: ((node: Node) => void) | undefined
   /** For a guest's node: the device of its link, set up already, and a call before the first packet is read. */
-  readonly adopts?: { takeDescriptor(): number; onLinked(node: Node): void }
+  readonly adoptedLink?: { takeDescriptor(): number; onLinked(node: Node): void }
 }
 
 /** The insides of a node that the hooks of its start may use. */

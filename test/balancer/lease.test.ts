@@ -20,8 +20,8 @@ it('three stores: the farm goes on when the one that leads dies', async () => {
   const client = await farm.add('client', '10.0.0.202')
   const [first, ...others] = stores.map(address => ({ address, port: STORE_PORT }))
   await world.until(foundGroup(client, [first!, ...others]))
-  const group = await world.until(Group.at(client, first!))
-  await world.until(group.lead('keeper0'))
+  const group = await world.until(Group.connect(client, first!))
+  await world.until(group.transferLeadership('keeper0'))
   group.close()
   const balancer = {
     address: VIRTUAL,

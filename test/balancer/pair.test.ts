@@ -207,7 +207,7 @@ links: [client -- front, b1 -- front, b2 -- front, b1 -- back, b2 -- back, serve
 events: [at 0s: stop b2, at 4s: start b2, ${events}]
 `
     return startSimulation(parseLab('pair.yaml', text.replace(/at \d+s: [^,\]]+/g, '{ $& }')), {
-      say() {},
+      log() {},
     })
   }
 

@@ -110,7 +110,7 @@ export type Sample = ConnectionEntry | RateQueueEntry
 
 /** @param samples - gets those of the measured time; without it the lab is not watched @returns each flow's bytes */
 export async function runLab(lab: PlannedLab, samples?: Sample[]): Promise<number[]> {
-  const simulation = await startSimulation(topologyOf(lab), { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(topologyOf(lab), { log: () => {}, isSilent: true })
   const { world } = simulation
   const transfers = lab.flows.map(plan => new Transfer(simulation, plan))
   const hasTicks = lab.flows.some(({ writes, reads }) => writes + reads > 0)

@@ -70,9 +70,9 @@ export class PlannedJobs {
     if (!isUnprompted) await Promise.race([world.delay(this.random.below(2_000)), anyAborted(kill)])
     job.isRunning = false
     job.isComplete ||= isUnprompted
-    if (!kill.aborted) return { exitCode: isUnprompted ? job.exitCode : 0, trouble: '', isUnprompted }
+    if (!kill.aborted) return { exitCode: isUnprompted ? job.exitCode : 0, failure: '', isUnprompted }
     record.require(site.hadOutage(world.nowMs), `${name} was killed on ${node} without its grace period`)
-    return { exitCode: -1, trouble: 'its node had to stop it', setback: 'node' }
+    return { exitCode: -1, failure: 'its node had to stop it', externalCause: 'node' }
   }
 
   private get anyNode(): JobNode {
@@ -133,7 +133,7 @@ export class PlannedJobs {
     const board = new JobBoard(CLUSTER, new XdrBytes())
     const mirror = new Mirror(site.store, site.desk.runtime, board)
     void mirror.run()
-    await site.until('a job never ends', () => mirror.isKnown && [...board.jobs.values()].every(hasJobEnded))
+    await site.until('a job never ends', () => mirror.isSynced && [...board.jobs.values()].every(hasJobEnded))
     mirror.end()
     for (const [id, stored] of board.jobs) {
       const { name } = stored.order

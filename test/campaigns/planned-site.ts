@@ -78,7 +78,7 @@ export class PlannedSite {
         store,
         cluster: CLUSTER,
         name,
-        workplace: place,
+        backend: place,
         port,
       })
       return { close: () => service.close() }
@@ -98,7 +98,7 @@ export class PlannedSite {
     const node = new JobNode({ cluster: CLUSTER, member: own, store, time, runner, offer })
     this.jobNodes.set(context.name, node)
     return {
-      health: () => node.trouble,
+      health: () => node.fault,
       close: () => {
         this.jobNodes.delete(context.name)
         return node.close()

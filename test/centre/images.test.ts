@@ -67,7 +67,7 @@ async function runUntilFault(disk: VirtualDisk, kind: string, at: number): Promi
   const died = new Promise<'died'>(resolve => {
     disk.settings.fault = () => {
       if (left-- !== 0) return null
-      if (kind === 'power') return { kind, onOff: () => resolve('died') }
+      if (kind === 'power') return { kind, onPowerOff: () => resolve('died') }
       if (kind === 'full' || kind === 'error') return { kind }
       disk.unmount()
       resolve('died')

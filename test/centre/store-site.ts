@@ -143,7 +143,7 @@ export class StoreSite {
   static async open(options: StoreSiteOptions = {}): Promise<StoreSite> {
     const site = new StoreSite(options)
     const { world, members, topology } = site
-    site.simulation = await startSimulation(topology, { world, say: () => {}, isSilent: true })
+    site.simulation = await startSimulation(topology, { world, log: () => {}, isSilent: true })
     for (const node of world.nodes)
       site.addresses.set(node.name, [
         site.placeOf(node.name).address,

@@ -20,7 +20,7 @@ const run = (command: string, timeoutMs = HANG_MS): Promise<TimedRun> =>
     env: { PATH: process.env['PATH'] },
     timeoutMs,
     signal: new AbortController().signal,
-    when: 'here',
+    phase: 'here',
   })
 
 describe.skipIf(reason !== '')(titleWithSkipReason('a timed run', reason), () => {

@@ -26,8 +26,13 @@ function dhcp(input: Uint8Array, random: Random): string {
   if (message === null) return 'malformed'
   const leases = new SubnetLeases(SUBNET, new Map(), [TAKEN])
   const machines = new BootMachines({ machines: {}, anyone: { prefix: 'm', labels: {}, groups: [] } })
-  const own = [parseWordPrefix('10.0.0.1/24')!]
-  const arrival = { own, isBroadcast: random.below(2) === 0, isForProxy: random.below(2) === 0, nowMs: 0 }
+  const addresses = [parseWordPrefix('10.0.0.1/24')!]
+  const arrival = {
+    addresses,
+    isBroadcast: random.below(2) === 0,
+    isForProxy: random.below(2) === 0,
+    nowMs: 0,
+  }
   const outcomes = [[leases], []].map(subnets => {
     const reply = replyTo({ subnets, machines, port: 65_535, warn() {} }, message, arrival)
     if (typeof reply === 'string') return reply

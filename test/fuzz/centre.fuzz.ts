@@ -47,8 +47,8 @@ export const targets: readonly FuzzTarget[] = [
     assert(!report.name.includes('/'), 'a name stays within its key of the store')
     const node = { name: report.name, groups: [], own: {}, report, reportedMs: 0, isPresent: true }
     findNodeProblems(node, parseAssignment(JSON.stringify(ASSIGNMENT)), {
-      usual: '1',
-      hasTwin: false,
+      usualVersion: '1',
+      hasDuplicate: false,
       isExpected: false,
     })
   }),

@@ -44,7 +44,7 @@ const ECHO = streamingHandler(METHOD, exchange => {
   exchange.onRequest = request => exchange.send(request)
   exchange.onRequestsEnd = () => exchange.end(null)
 })
-const pacer = Pacer.of(makeTestRuntime().runtime)
+const pacer = Pacer.forNode(makeTestRuntime().runtime)
 const MESSAGE = framed(txnRequest, TXN)
 const EMPTY = Buffer.alloc(0)
 const WHOLE = h2.END_HEADERS | h2.END_STREAM

@@ -16,7 +16,7 @@ const RECORDINGS = [FORWARD_RECORDED, REVERSE_RECORDED, BOTH_RECORDED]
 const COOKIE = new Uint8Array(COOKIE_BYTES)
 const RESULTS: SideResults = {
   cpu: { total: 0, user: 0, system: 0 },
-  tellsRetransmits: false,
+  hasRetransmits: false,
   congestion: '',
   streams: [],
 }

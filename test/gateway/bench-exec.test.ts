@@ -22,7 +22,7 @@ describeOutside('bench exec', ['slirp4netns', 'pasta', 'bash', 'nsenter', 'curl'
     const site = new BenchSite()
     onTestFinished(() => site.close())
     const host = site.namespace('host')
-    const relay = new RelayProcess(host, findRelays(host, site.directory)[0]!.words)
+    const relay = new RelayProcess(host, findRelays(host, site.directory)[0]!.argv)
     try {
       await relay.start()
       expect(getSysctl(host.shim, relay.inside.namespace, 'net.ipv4.tcp_max_tw_buckets')).toBe('0')

@@ -86,7 +86,7 @@ const counterOf = (q: AnyQueue, name: string): number => q.info.counters!(q.stat
 const connectionsOf = ({ programs }: Run): TcpConnection[] =>
   programs.flatMap(one => Object.values(one.connections))
 /** The private members of a class that a row replaces or counts. */
-const inner = (prototype: object) => prototype as { mayGather(): boolean; gather(): boolean }
+const inner = (prototype: object) => prototype as { mayCoalesce(): boolean; coalesce(): boolean }
 
 /** Sends datagrams that no observer notes, in batches, to bring the sender's device above a threshold. */
 function sendBallast(pair: Pair, sender: PairedStack, batches: number, datagrams: number): void {
@@ -280,8 +280,8 @@ const PATHS: readonly FastPath[] = [
     name: "gathered writes in TCP's send queue",
     // Writes that wait for a delayed acknowledgment would reach the threshold too.
     settings: { tcp: { delayedAckMs: 0 } },
-    disable: () => vi.spyOn(inner(SendQueue.prototype), 'mayGather').mockReturnValue(false),
-    start: () => trueResults(vi.spyOn(inner(SendQueue.prototype), 'gather')),
+    disable: () => vi.spyOn(inner(SendQueue.prototype), 'mayCoalesce').mockReturnValue(false),
+    start: () => trueResults(vi.spyOn(inner(SendQueue.prototype), 'coalesce')),
   },
   {
     name: 'gathered records of RPC',

@@ -356,7 +356,7 @@ describe.skipIf(reason !== '')(titleWithSkipReason('WireGuard with wireguard-go'
     const tunnel = new Tunnel(
       parseConf(confText(1, peerSection(2, `Endpoint = 10.73.0.2:${PORT}`)), 'f'),
       {
-        ...{ sendKeepalive: ignore, resume: ignore, unanswered: ignore, connected: ignore },
+        ...{ sendKeepalive: ignore, resume: ignore, onUnanswered: ignore, connected: ignore },
         ...{ lookUp: ignore, unconfirmed: ignore },
         random: bytes => seededBytes(bytes),
         wallMs: Date.now,

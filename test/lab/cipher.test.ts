@@ -114,7 +114,7 @@ async function measureDatagrams(
 
 it('in virtual time, under iperf', async () => {
   const simulation = await startSimulation(readLab(FILE, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
   })
   await measure(
     name => simulation.lab.node(name),
@@ -136,7 +136,7 @@ const SEGMENT_BYTES = 1_500 - 88 - 20 - 32
 
 it('in virtual time, under iperf with datagrams: they have the size of the path, or travel in fragments', async () => {
   const simulation = await startSimulation(readLab(FILE, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
   })
   const sendFrom = (from: string, address: string, changes: Partial<TestParameters> = {}) =>
     measureDatagrams(simulation.lab.node(from), test => simulation.world.until(test), address, changes)

@@ -45,10 +45,10 @@ function start(release: Release, number: number): Promise<void> {
 }
 
 async function lead(number: number): Promise<void> {
-  const group = await Group.at(kernelHost(), place(number))
+  const group = await Group.connect(kernelHost(), place(number))
   const isLate = ({ reason }: StoreRefusal): boolean => reason === 'member-late' || reason === 'member-silent'
   await until(() =>
-    group.lead(`n${number}`).then(
+    group.transferLeadership(`n${number}`).then(
       () => true,
       error => (isLate(error) ? false : Promise.reject(error)),
     ),

@@ -182,7 +182,7 @@ describe('a service that is written once', () => {
       .replace(/ethernet: true|switch: .*|addresses: \[[^\]]*\],?/g, '')
       .replace(/links: .*/, 'links: [{ segment: lan, members: [keeper, a, b, caller] }]')
     const topology = parseLab('f', `${text}\nexpect: [ignored]`, { mode: 'sim' })
-    const lab = await startSimulation(topology, { say: () => {}, isSilent: true })
+    const lab = await startSimulation(topology, { log: () => {}, isSilent: true })
     const address = lab.lab.node('keeper').config.links[0]!.addresses[0]!.split('/')[0]!
     expect(await lab.world.until(seen(lab.lab.node('caller'), address))).toEqual(EXPECTED)
     await lab.end()
@@ -204,7 +204,7 @@ nodes:
 links: [{ segment: lan, members: [keeper, a, b] }]
 `
     const lab = await startSimulation(parseLab('f', text, { mode: 'sim' }), {
-      say: () => {},
+      log: () => {},
       isSilent: true,
     })
     const address = lab.lab.node('keeper').config.links[0]!.addresses[0]!.split('/')[0]!

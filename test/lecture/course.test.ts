@@ -242,7 +242,7 @@ describe.skipIf(!compiled)(`the course${why}`, () => {
   it.each(['streams', 'copies'] as const)('%s has a lab that starts', async part => {
     const { Simulation } = await importCompiled<typeof import('../../src/lab/sim/lab.ts')>('sim/lab.js')
     const [topology] = await readLabs(part)
-    const simulation = await Simulation.start(await compiledFeatures(), topology!, { say: () => {} })
+    const simulation = await Simulation.start(await compiledFeatures(), topology!, { log: () => {} })
     expect(simulation.lab.names).toHaveLength(topology!.nodes.length)
     await simulation.end()
   })

@@ -71,7 +71,7 @@ const same = <T>(thing: T): T => thing
 export const nameOf = (member: number): string => 'ABCDE'[member]!
 
 export class ElectionRuns implements Model<ElectionWorld> {
-  readonly first: ElectionWorld
+  readonly initial: ElectionWorld
   private readonly members = new Numbers<core.ElectionMember>()
   private readonly envelopes = new Numbers<Sent>()
   private readonly limits: ElectionLimits
@@ -83,7 +83,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
     this.limits = limits
     const rule = createRule('largest', count, 1)
     const members = Array.from({ length: count }, (_, self) => core.startMember(self, count, rule))
-    this.first = { members: members.map(one => this.members.of(one)), sent: [] }
+    this.initial = { members: members.map(one => this.members.of(one)), sent: [] }
   }
 
   at({ members }: ElectionWorld): core.ElectionMember[] {
@@ -106,9 +106,9 @@ export class ElectionRuns implements Model<ElectionWorld> {
       const { from, to, message } = this.envelopes.all[number]!
       const { receive = core.receive } = this.limits.mistake ?? {}
       const next = this.step(world.members[to]!, number, member => {
-        const { site, sendAfterKept } = receive(member, { from, to, message })
+        const { site, sendAfterSync } = receive(member, { from, to, message })
         const isSameRound = site.kept.round === member.kept.round
-        return { site: { ...site, reaches: isSameRound ? member.reaches : 0 }, sendAfterKept }
+        return { site: { ...site, reaches: isSameRound ? member.reaches : 0 }, sendAfterSync }
       })
       if (next.member !== world.members[to] || next.sent.some(one => !world.sent.includes(one)))
         yield [
@@ -121,7 +121,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
       if (kept.winner !== null) continue
       if (kept.round < this.limits.rounds) {
         const next = this.step(number, 'enter', member => ({
-          ...{ site: core.enter(member, kept.round + 1), sendAfterKept: [] },
+          ...{ site: core.enter(member, kept.round + 1), sendAfterSync: [] },
         }))
         yield [() => `${nameOf(at)} begins round ${kept.round + 1}`, this.after(world, at, next)]
       }
@@ -136,7 +136,7 @@ export class ElectionRuns implements Model<ElectionWorld> {
         ]
         const { crash = same } = this.limits.mistake ?? {}
         const again = this.step(number, 'crash', member => ({
-          ...{ site: crash(core.restartMember(member)), sendAfterKept: [] },
+          ...{ site: crash(core.restartMember(member)), sendAfterSync: [] },
         }))
         if (has(this.limits.crashes, at))
           yield [() => `${nameOf(at)} dies and starts again`, this.after(world, at, again)]
@@ -165,9 +165,9 @@ export class ElectionRuns implements Model<ElectionWorld> {
     const known = done.get(action)
     if (known !== undefined) return known
     const before = { ...this.members.all[number]!, rule: (nominee: number) => nominee }
-    const { site, sendAfterKept } = act(before)
+    const { site, sendAfterSync } = act(before)
     const { member: ofMember = same, message: ofMessage = same } = this.limits.mistake ?? {}
-    const sent = sendAfterKept.flatMap(({ message, ...more }) =>
+    const sent = sendAfterSync.flatMap(({ message, ...more }) =>
       // Who knows the winner says so to all who ask: see `moves`.
       message.kind === 'elected' ? [] : [this.envelopes.of({ ...more, message: ofMessage(message) })],
     )
@@ -218,12 +218,12 @@ function simple(member: core.ElectionMember): core.ElectionMember {
 /** All hear it from now on. */
 function nominate(member: core.ElectionMember): SiteStep<core.ElectionMember, core.ElectionMessage> {
   const { self, count, nominee, kept, isResting } = member
-  if (isResting) return { site: member, sendAfterKept: [] }
+  if (isResting) return { site: member, sendAfterSync: [] }
   const everybody = allOf(count)
   const message = {
-    ...{ kind: 'nominate' as const, round: kept.round, nominee, hears: everybody, isOver: false },
+    ...{ kind: 'nominate' as const, round: kept.round, nominee, hears: everybody, isFinished: false },
   }
-  return { site: { ...member, reaches: everybody }, sendAfterKept: toAll(self, everybody, message) }
+  return { site: { ...member, reaches: everybody }, sendAfterSync: toAll(self, everybody, message) }
 }
 
 /** Whether nothing will ever come of a message, but an answer that was given before. */
@@ -267,10 +267,10 @@ export function undecided(members: readonly core.ElectionMember[], connected: Si
   const flying: Sent[] = []
   const take = (
     at: number,
-    { site, sendAfterKept }: SiteStep<core.ElectionMember, core.ElectionMessage>,
+    { site, sendAfterSync }: SiteStep<core.ElectionMember, core.ElectionMessage>,
   ): void => {
     now[at] = site
-    flying.push(...sendAfterKept.filter(({ to }) => has(connected, to)))
+    flying.push(...sendAfterSync.filter(({ to }) => has(connected, to)))
   }
   const all = [...sitesOf(connected)]
   const waits = (): number[] => all.filter(at => now[at]!.kept.winner === null)

@@ -109,6 +109,6 @@ const agreeLate: typeof core.receive = (member, envelope) => {
   const { round } = member.kept
   if (message.kind !== 'announce' || message.round >= round) return core.receive(member, envelope)
   const before = { ...member, kept: { ...member.kept, round: message.round } }
-  const { site, sendAfterKept } = core.receive(before, envelope)
-  return { site: { ...site, kept: { ...site.kept, round } }, sendAfterKept }
+  const { site, sendAfterSync } = core.receive(before, envelope)
+  return { site: { ...site, kept: { ...site.kept, round } }, sendAfterSync }
 }

@@ -50,7 +50,7 @@ describe('lecture/election: random runs', () => {
     ],
     'nobody says that it has given a round up': [
       /wait for ever/,
-      { message: message => (message.kind === 'nominate' ? { ...message, isOver: false } : message) },
+      { message: message => (message.kind === 'nominate' ? { ...message, isFinished: false } : message) },
     ],
   }
 

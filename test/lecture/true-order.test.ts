@@ -89,7 +89,7 @@ async function run(seed: number) {
   }
   // A restarted node sends before its start has ended, so it is watched from its creation on.
   const watch = Object.assign(new LabWatch(topology), { started })
-  const simulation = await startSimulation(topology, { say() {}, watch })
+  const simulation = await startSimulation(topology, { log() {}, watch })
   await simulation.runTo(9_000)
   await simulation.end()
   expect(unstamped).toBe(0)

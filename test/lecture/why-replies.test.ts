@@ -28,7 +28,7 @@ beforeAll(async () => {
     const config = { version: 1, name, arena: { size: '16MiB' }, control: false, links, services }
     const node = await world.start(checkNodeConfig(config as unknown as NodeConfigInput))
     const nowUs = (): number => world.nowMs * 1_000
-    new NodeWatch(node, { nowUs, sink: entries => timeline.add(entries), isPrompt: true })
+    new NodeWatch(node, { nowUs, sink: entries => timeline.add(entries), isImmediate: true })
     return node
   }
   // The client's first request goes out before it is watched, so the server starts after that.

@@ -77,14 +77,14 @@ class JobWorld {
       const place = new FaultyPlace(made!.shared, steps, node.runtime, made!.random, taskMs)
       made!.places.set(node.name, place)
       const store = lazyStore(node, { address: node.config.services.member!.store[0]! }, () => {})
-      const more = { member: node.member, store, cluster: 'shop', name: node.name, workplace: place }
+      const more = { member: node.member, store, cluster: 'shop', name: node.name, backend: place }
       void MapReduceService.start({ host: node, ...more }).then(
         service => made!.services.set(node.name, service),
         () => {},
       )
     }
     const simulation = await startSimulation(topology, {
-      say: () => {},
+      log: () => {},
       isSilent: true,
       onStarted: node => (made === null ? begun.push(node) : serve(node)),
     })

@@ -68,7 +68,7 @@ const trunk = (driver: unknown, lower = ['left', 'right'], more: object = {}): o
 const BONDED = [leg('left'), leg('right'), trunk({ [BOND]: { probeMs: 50 } })]
 
 async function start(links: unknown[], more: object = {}) {
-  const simulation = await startSimulation(labOf(links, more), { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(labOf(links, more), { log: () => {}, isSilent: true })
   onTestFinished(async () => {
     // A simulation reports a failure at its end, also one that a reload has mended.
     await simulation.end().catch(error => expect(error.message).toContain('of the driver relay on bond0 at'))

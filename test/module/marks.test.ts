@@ -157,7 +157,7 @@ describe.each([4, 6] as const)('in a router, over IPv%i', family => {
     const topology = parseLab('f', JSON.stringify({ version: 1, name: 'x', nodes, links }), {
       mode: 'sim',
     })
-    const simulation = await startSimulation(topology, { say: () => {}, isSilent: true })
+    const simulation = await startSimulation(topology, { log: () => {}, isSilent: true })
     onTestFinished(async () => void (await simulation.end()))
     const { lab, world } = simulation
     const [a, r] = [lab.node('a'), lab.node('r')]

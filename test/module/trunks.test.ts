@@ -55,7 +55,7 @@ const labOf = (links: unknown[], more: object = {}, mode = 'sim') => {
 
 async function start(links: unknown[]) {
   const topology = labOf(links)
-  const simulation = await startSimulation(topology, { say: () => {}, isSilent: true })
+  const simulation = await startSimulation(topology, { log: () => {}, isSilent: true })
   const { lab, world } = simulation
   const [a, b] = [lab.node('a'), lab.node('b')]
   onTestFinished(async () => {

@@ -624,7 +624,7 @@ describe('tunnels', () => {
       links: ['a -- r', 'r -- s', 's -- b', overlay],
     })
     const lab = parseLab(`${EXAMPLES}far.yaml`, text, { mode: 'sim', directory: EXAMPLES })
-    const simulation = await startSimulation(lab, { say: () => {}, isSilent: true })
+    const simulation = await startSimulation(lab, { log: () => {}, isSilent: true })
     const a = simulation.lab.node('a')
     const ping = a.network.ping({ address: '10.76.0.14', sequence: 1, timeoutMs: 3_000, bytes: 56 })
     expect([(await simulation.world.until(ping)).kind, warnings(a)]).toEqual(['reply', []])
@@ -739,7 +739,7 @@ describe('tunnels', () => {
       mode: 'sim',
       directory: EXAMPLES,
     })
-    const simulation = await startSimulation(lab, { say: () => {}, isSilent: true })
+    const simulation = await startSimulation(lab, { log: () => {}, isSilent: true })
     const [n1, n2] = [simulation.lab.node('n1'), simulation.lab.node('n2')]
     const ping = n1.network.ping({ address: '10.77.3.2', sequence: 1, bytes: 3_000, timeoutMs: 3_000 })
     expect((await simulation.world.until(ping)).kind).toBe('reply')

@@ -140,7 +140,7 @@ describe('node/watch: packets and marks', () => {
   })
 
   it('a prompt watch passes on a transfer at once and whole, and refills without reports', () => {
-    watch({ isPrompt: true })
+    watch({ isImmediate: true })
     for (let i = 0; i < 5_000; i++) send(9)
     expect(sentTo(9)).toBe(5_000)
     for (let i = 0; i < 20_000; i++) stacks.client.runtime.watcher!.mark({ kind: 'call', text: 'flood' })

@@ -30,10 +30,10 @@ const misplaced = (page: Page, selector: string): Promise<unknown> =>
 
 it('keeps the labels and nodes of all examples apart on the map', () => {
   for (const lab of LABS) {
-    const { labels, places, tile, segment } = new LabelledMap(outlineOf(lab), 1.3).layout
+    const { labels, positions, tile, segment } = new LabelledMap(outlineOf(lab), 1.3).layout
     const boxes = [
       ...labels.values(),
-      ...[...places].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
+      ...[...positions].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
     ]
     expect(
       boxes.filter(a => boxes.some(b => a !== b && overlaps(a, b))),

@@ -53,8 +53,8 @@ beforeAll(async () => {
   for (const member of [1, 2, 3]) await start(member)
   router = await world.start(routerConfig(3))
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
-  const group = await world.until(Group.at(router, place(1)))
-  await world.until(group.lead('n1'))
+  const group = await world.until(Group.connect(router, place(1)))
+  await world.until(group.transferLeadership('n1'))
   group.close()
   await world.stop('n3')
   for (const [name, role] of [

@@ -29,8 +29,8 @@ it('a follower and a leader that are removed end their connections and refuse ne
   for (const name of ['n1', 'n2']) world.machine(name).isPaused = false
   await world.run(2_000)
 
-  const group = await world.until(Group.at(router, place(2)))
-  await world.until(group.lead('n1'))
+  const group = await world.until(Group.connect(router, place(2)))
+  await world.until(group.transferLeadership('n1'))
   for (const member of [3, 1]) {
     await world.until(group.remove(`n${member}`))
     await world.run(2_000)

@@ -92,17 +92,17 @@ describe.skipIf(reason !== '')(titleWithSkipReason('the whole process tree of a 
         while (parentOf(guard) !== process.pid) guard = parentOf(guard)
         sendSignal(guard, 'SIGKILL')
       },
-      { exitCode: -1, setback: 'node' },
+      { exitCode: -1, externalCause: 'node' },
     ],
     [
       'its reaper is killed',
       task => sendSignal(reaperOf(task), 'SIGKILL'),
-      { exitCode: -1, setback: 'node' },
+      { exitCode: -1, externalCause: 'node' },
     ],
     [
       'all processes get SIGTERM, and the program exits with 0 before its node knows',
       task => sendSignal(reaperOf(task), 'SIGTERM') && writeFileSync(`${task.file}.end`, ''),
-      { exitCode: -1, setback: 'node' },
+      { exitCode: -1, externalCause: 'node' },
     ],
   ])('when %s', async (_, act, expected) => {
     const task = start(TREE)
@@ -127,16 +127,16 @@ it('blames the job for a missing program, and nobody for a missing file', async 
     exitCode: 127,
     isFinal: true,
   })
-  expect(await start('exit 127').end).toEqual({ exitCode: 127, trouble: '', isUnprompted: true })
+  expect(await start('exit 127').end).toEqual({ exitCode: 127, failure: '', isUnprompted: true })
   const files = [{ name: 'words', hash: new Uint8Array(32), size: 1, isProgram: false }]
-  expect(await start('true', { files }).end).toMatchObject({ setback: 'files' })
+  expect(await start('true', { files }).end).toMatchObject({ externalCause: 'files' })
 })
 
 it('blames the node if its directory breaks while a program runs, and sees it recover', async () => {
   const runner = runnerIn('broken')
   const path = join(folder, 'broken')
   expect(await start(`rm -r ${path}; touch ${path}; exit 1`, {}, runner).end).toMatchObject({
-    setback: 'node',
+    externalCause: 'node',
   })
   expect(await runner.check(true)).toContain('cannot be written')
   rmSync(path)
@@ -188,9 +188,9 @@ describe.skipIf(noNamespaces !== '')(titleWithSkipReason('a task on the stack', 
   it.each([
     ['no-such-program', 127, 'there is no program no-such-program'],
     ['/etc/passwd', 126, '/etc/passwd cannot be run: EACCES'],
-  ])('cannot run %s, and says why', async (program, exitCode, trouble) => {
+  ])('cannot run %s, and says why', async (program, exitCode, failure) => {
     const { end } = start('', { onStack: true, command: [program] })
-    expect(await end).toMatchObject({ exitCode, trouble, isFinal: true })
+    expect(await end).toMatchObject({ exitCode, failure, isFinal: true })
   })
 })
 

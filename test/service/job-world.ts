@@ -80,9 +80,10 @@ export class JobWorld {
     }
     const runner: TaskRunner = {
       run: async (launch, leash) => {
-        const trouble = this.troubles.get(name)
-        if (trouble !== undefined) return { exitCode: -1, trouble, setback: 'node' }
-        if (!this.hasFiles(name)) return { exitCode: -1, trouble: 'its files are missing', setback: 'files' }
+        const failure = this.troubles.get(name)
+        if (failure !== undefined) return { exitCode: -1, failure, externalCause: 'node' }
+        if (!this.hasFiles(name))
+          return { exitCode: -1, failure: 'its files are missing', externalCause: 'files' }
         return this.begin(process, launch, leash)
       },
       check: async () => this.troubles.get(name) ?? null,
@@ -122,8 +123,8 @@ export class JobWorld {
     // What the guard does, in a process of its own.
     const guard = (): void => {
       if (program.end !== null) return
-      if (world.nowMs >= program.untilMs) return ended({ exitCode: -1, trouble: 'its node was cut off' })
-      if (world.nowMs >= program.endMs) return ended({ exitCode, trouble: '', isUnprompted: !stop.aborted })
+      if (world.nowMs >= program.untilMs) return ended({ exitCode: -1, failure: 'its node was cut off' })
+      if (world.nowMs >= program.endMs) return ended({ exitCode, failure: '', isUnprompted: !stop.aborted })
       world.at(world.nowMs + 10, guard)
     }
     guard()
@@ -132,9 +133,9 @@ export class JobWorld {
       time.timers.arm(tell, after(time.clock.now(), milliseconds(TOLD_MS)))
     })
     time.timers.arm(tell, time.clock.now())
-    kill.addEventListener('abort', () => ended({ exitCode: -1, trouble: 'killed' }))
+    kill.addEventListener('abort', () => ended({ exitCode: -1, failure: 'killed' }))
     stop.addEventListener('abort', () => {
-      const end = (): void => ended({ exitCode: this.onStop.exitCode, trouble: '' })
+      const end = (): void => ended({ exitCode: this.onStop.exitCode, failure: '' })
       if (this.onStop.ms === 0) end()
       else world.at(world.nowMs + this.onStop.ms, end)
     })
@@ -184,7 +185,7 @@ export class JobWorld {
     this.members.kill(name)
     this.nodes.delete(name)
     for (const program of this.running)
-      if (program.on === process) program.end = { exitCode: -1, trouble: 'its node died' }
+      if (program.on === process) program.end = { exitCode: -1, failure: 'its node died' }
   }
 
   submit(by: string, more: Partial<Order> = {}, request?: string): Promise<number> {

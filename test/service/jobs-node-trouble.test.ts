@@ -44,14 +44,14 @@ it('an unhealthy node takes no tasks, and recovers by itself', async () => {
   for (let count = 0; count < 8; count++) await w.submit('a')
   await w.run(8_000)
   expect([...w.board.jobs.values()].map(stateOf)).toEqual(Array(8).fill('done'))
-  expect([reasonOf(w, 1), w.nodes.get('a')!.trouble]).toEqual(['on a, the disk is full', 'the disk is full'])
+  expect([reasonOf(w, 1), w.nodes.get('a')!.fault]).toEqual(['on a, the disk is full', 'the disk is full'])
   await w.submit('b', { nodes: 2 })
   await w.run(60_000)
   const { unhealthy, jobs } = await w.members.world.until(viewOf(w, 'b').all(8))
   expect([unhealthy, jobs[0]!.known.waitsFor]).toEqual([['a'], 'it needs 2 nodes, and 1 take jobs'])
   w.troubles.clear()
   await w.run(4_000)
-  expect([stateOf(w.job(9)), w.nodes.get('a')!.trouble]).toEqual(['done', null])
+  expect([stateOf(w.job(9)), w.nodes.get('a')!.fault]).toEqual(['done', null])
 })
 
 /** Lets each task fail on a node whose checks pass, as a file does that is too large for its disk. */

@@ -30,14 +30,14 @@ it('clients and peers refuse it, and follow a restored store', async () => {
     const server = await JobServer.start(host, {
       ...{ ...place, cluster, member, store, addresses: [], directory: join(folder, 'jobs') },
       ...{ filesBytes: 1_000, cpus: 1, memory: 0, submitters: [] },
-      runner: () => ({ run: async () => ({ exitCode: 0, trouble: '' }) }),
+      runner: () => ({ run: async () => ({ exitCode: 0, failure: '' }) }),
     })
     stop = () => server.close().then(() => member.leave())
   }
   await serve(own, 'shop')
   const jobs = await connectJobs(host, place)
   const peers = new JobPeers(host, async () => ({ name: 'shop', store: id, predecessors: [] }))
-  const askPeer = () => peers.ask(place as ResourceOffer, peer => peer.survey(0n))
+  const askPeer = () => peers.call(place as ResourceOffer, peer => peer.survey(0n))
   expect(await askPeer()).toMatchObject({ isDone: true })
   for (const [store, cluster] of [
     [other, 'shop'],

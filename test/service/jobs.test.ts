@@ -169,7 +169,7 @@ describe('service/jobs', () => {
 
   it('one that was cancelled is no success, however its program ended', () => {
     const running = taskPlaced(newJob(order(), '', 1), 0, { name: 'a', incarnation: 1n }, 2n, 1)
-    const ended = (job: Job): Job => taskEnded(job, 0, { exitCode: 0, trouble: '' }, 3)
+    const ended = (job: Job): Job => taskEnded(job, 0, { exitCode: 0, failure: '' }, 3)
     const jobs = [ended(running), ended(cancelled(running, 'nobody wants it', 2))]
     expect(jobs.map(job => `${stateOf(job)} ${exitCodeOf(job)}`)).toEqual(['done 0', 'cancelled -1'])
   })
@@ -236,7 +236,7 @@ describe('service/jobs', () => {
         const well = [...w.members.processes.values()].find(
           one => !one.machine.isPaused && !one.link.isCut.includes(true),
         )
-        if (well !== undefined && w.nodes.get(well.name)!.isKnown) {
+        if (well !== undefined && w.nodes.get(well.name)!.isLoaded) {
           await w.submit(well.name, { nodes: 1 + random.below(2), retries: random.below(3) })
           count++
         }

@@ -109,7 +109,7 @@ const runsOn = async (): Promise<string | null> => (await until(listServices(sto
 async function begin(text: string): Promise<void> {
   ran = []
   lab = await startSimulation(parseLab('f', text, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const caller = lab.lab.node('caller')

@@ -35,7 +35,7 @@ const runsOn = async (): Promise<string | null> => (await until(listServices(sto
 
 beforeEach(async () => {
   lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const caller = lab.lab.node('caller')

@@ -23,7 +23,7 @@ const find = (node: string, name: string, family: 0 | 4 | 6 = 4): Promise<readon
 
 beforeEach(async () => {
   lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const names = lab.lab.node('n1').names!

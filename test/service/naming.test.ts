@@ -32,13 +32,13 @@ const found = async (names: Names, service = 'web'): Promise<string[]> =>
 
 beforeEach(async () => {
   lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const program = lab.lab.node('p')
   await until(foundGroup(program, MEMBERS))
-  const group = await until(Group.at(program, MEMBERS[0]))
-  await until(group.lead('n1'))
+  const group = await until(Group.connect(program, MEMBERS[0]))
+  await until(group.transferLeadership('n1'))
   group.close()
   p = program.names!
   q = lab.lab.node('q').names!

@@ -53,7 +53,7 @@ const opened = async (by = 'a'): Promise<RemoteObject> =>
 beforeEach(async () => {
   gone = 0
   lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const addressOf = (name: string) => lab.lab.node(name).config.links[0]!.addresses[0]!.split('/')[0]!

@@ -120,7 +120,7 @@ describe('a lab in virtual time', () => {
   async function started(machine: object, more: object) {
     const said: string[] = []
     const simulation = await startSimulation(labOf(machine, more), {
-      say: line => said.push(line),
+      log: line => said.push(line),
     })
     onTestFinished(async () => void (await simulation.end()))
     const { world } = simulation

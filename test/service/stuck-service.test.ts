@@ -17,7 +17,7 @@ links: [{ segment: lan, members: [keeper, a, b] }]
 
 it('a service whose save() never ends stays where it is, and takes calls again', async () => {
   const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)

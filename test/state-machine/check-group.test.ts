@@ -47,7 +47,7 @@ it.each(seedsOf(sized(16, 300)))('the campaign passes seed %i', async seed => {
 })
 
 it('catches members that do not remember their replies', async () => {
-  vi.spyOn(Sessions.prototype, 'keep').mockImplementation(() => {})
+  vi.spyOn(Sessions.prototype, 'cacheReply').mockImplementation(() => {})
   await expect(checkStateMachine(raffle, { calls: raffleCalls })).rejects.toThrow('ran twice')
 })
 
@@ -101,10 +101,10 @@ it('a node can be added again after its leader fell before the addition was comm
   const placeOf = (address: string) => ({ address, port: STATE_MACHINE_PORT })
   const add = async (): Promise<void> => {
     const link = await linkToLeader(desk, raffle.name, MEMBERS.map(placeOf), {
-      isOver: false,
-      obstacle: null,
+      isFinished: false,
+      lastError: null,
     })
-    const operator = Group.over(desk, link!)
+    const operator = Group.fromLink(desk, link!)
     await operator.add(placeOf('n4')).finally(() => operator.close())
   }
   await world.run(3_000)

@@ -36,7 +36,7 @@ async function restart(config: ReturnType<typeof closed>): Promise<void> {
 async function found(...others: number[]): Promise<Group> {
   for (const number of [1, ...others]) await world.start(memberConfig(number))
   await world.until(foundGroup(world.node('router'), [place(1), ...others.map(place)]))
-  return world.until(Group.at(world.node('router'), place(1)))
+  return world.until(Group.connect(world.node('router'), place(1)))
 }
 
 async function expectWrite(at: number): Promise<void> {
@@ -50,15 +50,15 @@ it('a member admits a leader that was added while it was down', async () => {
   await world.stop('n3')
   await world.start(memberConfig(4))
   await world.until(group.add(place(4)))
-  await world.until(group.lead('n4'))
+  await world.until(group.transferLeadership('n4'))
   group.close()
   await world.start(closed(3))
   await world.run(20_000)
   // Three of four must have the write.
   await world.stop('n2')
   await expectWrite(4)
-  const leader = await world.until(Group.at(world.node('router'), place(4)))
-  await world.until(leader.lead('n3'))
+  const leader = await world.until(Group.connect(world.node('router'), place(4)))
+  await world.until(leader.transferLeadership('n3'))
   leader.close()
 })
 

@@ -49,7 +49,7 @@ async function start(nodes: Record<string, object>, more = {}): Promise<void> {
     seed: 1,
     onEvent: (node, { name, text }) => log.push(`${node} ${name}: ${text}`),
   })
-  const place = { world, say: () => {}, isSilent: true }
+  const place = { world, log: () => {}, isSilent: true }
   lab = (await startSimulation(parseLab('the lab', file, { mode: 'sim' }), place)).lab
 }
 
@@ -76,7 +76,7 @@ async function untilNextLeader(): Promise<void> {
 }
 
 async function untilCaughtUp(): Promise<void> {
-  const group = await Group.at(lab.node('c'), at(1))
+  const group = await Group.connect(lab.node('c'), at(1))
   while ((await group.members()).members.some(({ behind }) => behind > 0)) await world.delay(1_000)
   group.close()
 }
@@ -137,7 +137,7 @@ describe('members', () => {
     await threeMembers(member(500))
     await impair(AMONG_MEMBERS, 'delay=300ms')
     await world.run(5_000)
-    const group = await world.until(Group.at(lab.node('c'), at(1)))
+    const group = await world.until(Group.connect(lab.node('c'), at(1)))
     const silent = async (): Promise<string[]> =>
       (await world.until(group.members())).members.filter(one => one.silent).map(({ name }) => name)
     for (let look = 0; look < 10; look++, await world.run(130)) expect(await silent()).toEqual([])
@@ -154,7 +154,7 @@ describe('members', () => {
     const witness = { services: { witness: { directory: '/votes' } } }
     await start({ n1: member(500), n2: member(500), w: witness, c: {} })
     await world.until(foundGroup(lab.node('c'), [at(1), at(2)]))
-    const group = await world.until(Group.at(lab.node('c'), at(1)))
+    const group = await world.until(Group.connect(lab.node('c'), at(1)))
     await world.until(group.setWitness(at(3).address))
     group.close()
     await impair(['n1--n2'], 'delay=300ms')
@@ -221,7 +221,7 @@ describe('members', () => {
     const witness = { services: { witness: { directory: '/votes' } } }
     await start({ n1: member(8_000), n2: member(8_000), w: witness, c: {} }, { trust: true })
     await world.until(foundGroup(lab.node('c'), [at(1), at(2)]))
-    const group = await world.until(Group.at(lab.node('c'), at(1)))
+    const group = await world.until(Group.connect(lab.node('c'), at(1)))
     await world.until(group.setWitness(at(3).address))
     group.close()
     const store = await world.until(connectStore(lab.node('c'), at(1)))
@@ -290,7 +290,7 @@ describe('clients', () => {
     const host: SocketHost = Object.create(node, { lookup: { value: lookup } })
     const store = await world.until(connectStore(host, { address: 'store.example' }))
     await lab.happen('partition c n1,n2,n3')
-    const group = await world.until(Group.at(lab.node('n3'), at(1)))
+    const group = await world.until(Group.connect(lab.node('n3'), at(1)))
     // The removed n1 goes on running, and has never heard of n3.
     await world.until(group.add(at(2)))
     await world.until(group.remove('n1'))
@@ -323,8 +323,8 @@ describe('clients', () => {
     await world.until(link.revision())
     await impair(['e--c'], 'delay=1ms')
     await world.run(2_000)
-    link.leave(await link.client())
-    link.leave(await world.until(link.client()))
+    link.failOver(await link.client())
+    link.failOver(await world.until(link.client()))
     await lab.happen('cut e--c')
     expect(await msOf(link.client().catch(() => {}))).toBeCloseTo(1_000, -1)
     link.close()

@@ -9,7 +9,7 @@ import { eachHasThreeStores, leader, router, store, withGroup, world } from './t
 eachHasThreeStores()
 
 it('a member that came back is reached at once by who asks for its vote', async () => {
-  for (const first of ['n2', 'n3', 'n1']) await withGroup(group => group.lead(first))
+  for (const first of ['n2', 'n3', 'n1']) await withGroup(group => group.transferLeadership(first))
   await world.run(2_000)
   await world.kill('n3')
   await world.run(2_000)
@@ -24,7 +24,7 @@ it('a member that came back is reached at once by who asks for its vote', async 
 })
 
 it('a client that keeps asking the members during an election needs few questions to find the winner', async () => {
-  await withGroup(group => group.lead('n1'))
+  await withGroup(group => group.transferLeadership('n1'))
   await world.run(200)
   const connect = (member: number) => RpcClient.connect(router, { ...place(member), transport: 'tcp' })
   const clients = await world.until(Promise.all([2, 3].map(connect)))

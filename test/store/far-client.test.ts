@@ -111,7 +111,7 @@ it('a client stays at one address of the leader, until only the other answers', 
   const { moves, current } = link
   await search(20)
   expect(link.moves).toBe(moves)
-  vi.spyOn(current, 'ask').mockResolvedValue()
+  vi.spyOn(current, 'poll').mockResolvedValue()
   await search(20)
   expect(link.moves).toBe(moves + 1)
   link.close()

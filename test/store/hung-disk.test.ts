@@ -19,7 +19,7 @@ async function start(shape: 'two and a device' | 'three' | 'one') {
   for (const number of numbers) nodes.set(`n${number}`, await world.start(memberConfig(number)))
   const router = await world.start(routerConfig(3))
   await world.until(foundGroup(router, [place(1), ...numbers.slice(1).map(place)]))
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   if (shape === 'two and a device') {
     const third = memberConfig(3)
     const witness = { directory: '/votes', port: 7_382 }

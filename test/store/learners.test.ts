@@ -62,7 +62,7 @@ describe('a store of three', () => {
     for (const number of [1, 2, 3]) await start(number)
     router = await world.start(routerConfig(6))
     await world.until(foundGroup(router, [place(1), place(2), place(3)]))
-    group = await world.until(Group.at(router, place(1), { log: text => said.push(text) }))
+    group = await world.until(Group.connect(router, place(1), { log: text => said.push(text) }))
   })
 
   afterEach(async () => {
@@ -111,7 +111,9 @@ describe('a store of three', () => {
     })
     expect(world.nowMs - began).toBeLessThan(35_000)
     expect(said[0]).toBe(`waiting for n4 (${id}) to get its vote: it does not answer`)
-    await expect(world.until(group.lead('n4'))).rejects.toMatchObject({ reason: 'member-learner' })
+    await expect(world.until(group.transferLeadership('n4'))).rejects.toMatchObject({
+      reason: 'member-learner',
+    })
     await start(5, { name: 'n4' })
     await world.until(group.add(place(5)))
     expect(await roll()).toBe('n1 n2 n3 n4')
@@ -183,7 +185,7 @@ describe('a store of three', () => {
     await start(3, { directory: '/newer' })
     await world.until(group.add(place(3)))
     expect(await roll()).toBe('n1 n2 n3')
-    await world.until(group.lead('n3'))
+    await world.until(group.transferLeadership('n3'))
   })
 
   it("a new name at a dead member's address joins, and the address then fits two", async () => {
@@ -193,7 +195,7 @@ describe('a store of three', () => {
     expect(await roll()).toBe('n1 n2 n3 other')
     await expect(world.until(group.remove('10.0.3.2'))).rejects.toThrow('fits 2 members')
     await world.until(group.remove('n3'))
-    await world.until(group.lead('10.0.3.2:7379'))
+    await world.until(group.transferLeadership('10.0.3.2:7379'))
     expect((await members()).find(({ leads }) => leads)!.name).toBe('other')
   })
 
@@ -232,7 +234,7 @@ describe('a store of three', () => {
     })
     expect(await roll()).toMatch(/\(n3\) .*n1 n2 n3$/)
     // Its ID is the name of the newest member.
-    await world.until(group.lead('n2'))
+    await world.until(group.transferLeadership('n2'))
     expect((await members()).find(({ leads }) => leads)!.id).toBe(second)
   })
 

@@ -35,7 +35,7 @@ it('each hears of each change once, in order, also when the leader dies between 
   for (let change = 0; change < CHANGES; change++) {
     await world.run(100)
     if (change === CHANGES / 2) {
-      const group = await world.until(Group.at(router, place(2)))
+      const group = await world.until(Group.connect(router, place(2)))
       const { members } = await world.until(group.members())
       group.close()
       await world.kill(members.find(({ leads }) => leads)!.name)

@@ -25,7 +25,7 @@ async function ask<T>(member: number, act: (group: Group) => Promise<T>): Promis
   const stop = new AbortController()
   void world.delay(60_000).then(() => stop.abort())
   const asked = async (): Promise<T> => {
-    const group = await Group.at(router, place(member), { signal: stop.signal })
+    const group = await Group.connect(router, place(member), { signal: stop.signal })
     return act(group).finally(() => group.close())
   }
   return world.until(asked())
@@ -45,7 +45,7 @@ it('a member that the others need stays, and one that is down goes', async () =>
 
 it('the leader of two removes itself, and whoever asked it hears so', async () => {
   await world.until(foundGroup(router, [place(1), place(2)]))
-  await ask(1, group => group.lead('n1'))
+  await ask(1, group => group.transferLeadership('n1'))
   await ask(1, group => group.remove('n1'))
   expect(names(await ask(2, group => group.members()))).toEqual(['n2'])
 })

@@ -232,14 +232,14 @@ describe('a repeated change that is refused', () => {
     await members(3)
     await connect()
     let left = refusals
-    const { takeRequest } = ClientQuotas.prototype
+    const { acquireRequest } = ClientQuotas.prototype
     loseReply('txn', () => {
       kill('n1')()
-      vi.spyOn(ClientQuotas.prototype, 'takeRequest').mockImplementation(function (
+      vi.spyOn(ClientQuotas.prototype, 'acquireRequest').mockImplementation(function (
         this: ClientQuotas,
         ...all
       ) {
-        return left-- > 0 ? 'requests-limit' : takeRequest.apply(this, all)
+        return left-- > 0 ? 'requests-limit' : acquireRequest.apply(this, all)
       })
     })
     const client = await world.until(connectStore(router, { ...place(1), timeoutMs: 1_500 }))
@@ -356,7 +356,7 @@ it('openStore(): closing completes a change that has begun, and refuses later on
 })
 
 describe('members', () => {
-  const groupAt = (member: number): Promise<Group> => world.until(Group.at(router, place(member)))
+  const groupAt = (member: number): Promise<Group> => world.until(Group.connect(router, place(member)))
   const namesIn = async (group: Group) => (await world.until(group.members())).members.map(({ name }) => name)
 
   it('found, add and remove are done if their replies are lost', async () => {

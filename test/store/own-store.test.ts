@@ -40,7 +40,7 @@ async function three(): Promise<Group> {
   for (const member of [1, 2, 3]) await world.start(memberConfig(member))
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
   await world.until((await connect(1)).put('name', 'own'))
-  return world.until(Group.at(router, place(1)))
+  return world.until(Group.connect(router, place(1)))
 }
 
 /** Does to a store what a load does besides copying keys. @param loadMs - how long the copying takes */
@@ -131,7 +131,7 @@ it('an idle client finds its store after every member was replaced', async () =>
   for (const member of [1, 2, 3, 4]) await world.start(memberConfig(member))
   await world.until(foundGroup(router, [place(1), place(2)]))
   const store = await connect(1)
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   for (const [added, removed] of [
     [3, 'n2'],
     [4, 'n1'],

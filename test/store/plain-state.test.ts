@@ -99,7 +99,7 @@ beforeEach(async () => {
   router = await world.start(routerConfig(4))
   for (const member of [1, 2, 3]) await start(member)
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
-  group = await world.until(Group.at(router, place(1)))
+  group = await world.until(Group.connect(router, place(1)))
 })
 
 afterEach(async () => {
@@ -182,10 +182,10 @@ it('a node that runs something else is refused, or else applies nothing', async 
   await add(1)
   await start(4, { identity: 'the list done' })
   await stop(2)
-  await start(2, { objectionTo: async () => 'member-taken' })
-  await world.until(group.lead('n2'))
+  await start(2, { checkCompatible: async () => 'member-taken' })
+  await world.until(group.transferLeadership('n2'))
   await expect(world.until(group.add(place(4)))).rejects.toMatchObject({ reason: 'member-taken' })
-  await world.until(group.lead('n1'))
+  await world.until(group.transferLeadership('n1'))
   await world.until(group.add(place(4)))
   expect(keepers.get(4)!.health()).toContain('its group runs the list todo')
   expect(stateOf(4).plain.items).toEqual([])

@@ -32,7 +32,7 @@ async function startBroken() {
 
 it('a member answers at any moment of its bootstrap', async () => {
   const { world, router, rpc, api } = await start()
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   const replies: Promise<unknown>[] = [api.found()]
   for (let step = 0; step < 100; step++) {
     replies.push(group.localMembers(), api.predecessors(), new RaftV1Client(rpc).level())

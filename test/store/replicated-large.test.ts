@@ -21,7 +21,7 @@ it('a member that lacks much of the log gets it; a transaction that members coul
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
   const store = await world.until(connectStore(router, place(1)))
   const told = async (): Promise<MembersReply['members']> => {
-    const group = await world.until(Group.at(router, place(1)))
+    const group = await world.until(Group.connect(router, place(1)))
     const { members } = await world.until(group.members())
     group.close()
     return members

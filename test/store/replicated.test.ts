@@ -264,7 +264,7 @@ it('nodes that have a store already, alone or with others, are not taken into th
 })
 
 it('another member leads when it is asked to; one that is removed has no vote any more', async () => {
-  await withGroup(group => group.lead('n2'))
+  await withGroup(group => group.transferLeadership('n2'))
   expect(await leader()).toBe('n2')
   await world.until(store.put('k', '1'))
   await withGroup(group => group.remove('n2'))

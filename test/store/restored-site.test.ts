@@ -157,7 +157,7 @@ it('members agree on one master although the backup has an old view, and job num
     })
   const old = join('old')
   const offer = { address: '', addresses: [], port: 1, cpus: 1, memory: 0, submitters: [] }
-  const runner = { run: async () => ({ exitCode: 0, trouble: '' }) }
+  const runner = { run: async () => ({ exitCode: 0, failure: '' }) }
   const jobs = new JobNode({ cluster: 'c', member: old, store, time: runtime, offer, runner })
   await site.until(() => old.isMaster)
   const backup = await save()

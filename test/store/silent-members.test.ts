@@ -16,8 +16,8 @@ beforeEach(async () => {
   await world.start({ ...fourth, services: { ...fourth.services, store: null, witness } })
   const router = await world.start(routerConfig(4))
   await world.until(foundGroup(router, [place(1), place(2), place(3)]))
-  group = await world.until(Group.at(router, place(1)))
-  await world.until(group.lead('n1'))
+  group = await world.until(Group.connect(router, place(1)))
+  await world.until(group.transferLeadership('n1'))
 })
 
 afterEach(async () => {
@@ -49,6 +49,8 @@ it('a silent member is not asked to lead', async () => {
   await world.kill('n3')
   await world.run(2_000)
   const before = world.nowMs
-  await expect(world.until(group.lead('n3'))).rejects.toThrow('does not answer, so it cannot lead')
+  await expect(world.until(group.transferLeadership('n3'))).rejects.toThrow(
+    'does not answer, so it cannot lead',
+  )
   expect(world.nowMs - before).toBeLessThan(1_000)
 })

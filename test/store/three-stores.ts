@@ -39,7 +39,7 @@ export function eachHasThreeStores(): void {
 
 export async function withGroup<T>(act: (group: Group) => Promise<T>): Promise<T> {
   const asked = async (): Promise<T> => {
-    const group = await Group.at(router, place(3))
+    const group = await Group.connect(router, place(3))
     try {
       return await act(group)
     } finally {

@@ -133,7 +133,7 @@ it('who is down is not taken for new; once all are, a death changes nothing', as
 it('a dead learner does not keep the others at an old level, and gets no vote with it', async () => {
   await found(member => (member === 2 ? LEVEL : OLD))
   await start(4, OLD)
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   await world.until(group.addLearner(place(4)))
   await world.until(servers.get(4)!.close())
   for (const member of [1, 3]) await restart(member, LEVEL)
@@ -207,7 +207,7 @@ it('users are refused until all members support them', async () => {
     [...servers.values()]
       .find(server => server.own().isLeading)!
       .current()
-      .changePeople(authCommand(new Prng(1), { kind: AuthChangeKind.ADD_ROLE, addedRole: 'shop' }))
+      .changeAuth(authCommand(new Prng(1), { kind: AuthChangeKind.ADD_ROLE, addedRole: 'shop' }))
   await write()
   await expect(world.until(add())).rejects.toMatchObject({ reason: 'people-upgrade' })
   await restart(1, LEVEL)
@@ -245,7 +245,7 @@ it('an older version does not open what it does not know, and is not taken in', 
   )
   await world.stop('n3')
   await start(4, OLD)
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   await expect(world.until(group.add(place(4)))).rejects.toThrow('that node runs an older version')
   group.close()
   await write()

@@ -27,13 +27,13 @@ const until = <T>(promise: Promise<T>): Promise<T> => lab.world.until(promise)
 
 beforeEach(async () => {
   lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
     isSilent: true,
   })
   const program = lab.lab.node('p')
   await until(foundGroup(program, [FIRST, SECOND, THIRD]))
-  const group = await until(Group.at(program, FIRST))
-  await until(group.lead('n1'))
+  const group = await until(Group.connect(program, FIRST))
+  await until(group.transferLeadership('n1'))
   group.close()
   store = await until(connectStore(program, SECOND))
 })

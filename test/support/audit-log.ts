@@ -41,7 +41,7 @@ export class AuditCluster {
       name,
       read: () => Buffer.from(text, 'latin1'),
     }))
-    return verifyAudit(files, { roots: this.authority.root.chain, isWhole: true, ...options })
+    return verifyAudit(files, { roots: this.authority.root.chain, isComplete: true, ...options })
   }
 }
 

@@ -9,7 +9,7 @@ import { simulateLab } from '../../src/lab/sim/lab.ts'
 class Naps extends Player {
   readonly plays: Plays = {
     nap: ({ forMs = 1_000 }) => {
-      this.nap = this.world.delay(forMs).then(() => this.say('awake'))
+      this.nap = this.world.delay(forMs).then(() => this.log('awake'))
     },
   }
   private nap: Promise<void> = Promise.resolve()

@@ -38,7 +38,7 @@ async function start(keys: object, nodes: Record<string, object | null>, impair:
   const simulation = await startSimulation(parseLab('lab.yaml', JSON.stringify(file)), {
     world,
     isSilent: true,
-    say() {},
+    log() {},
   })
   onTestFinished(async () => void (await simulation.end()))
   const done = <T>(work: Promise<T>): Promise<T> => world.until(work, ENOUGH_MS)
@@ -117,7 +117,7 @@ it('the errors of cluster add and cluster witness name the transport that a peer
     { a: { services }, b: { services, transport: 'tcp' } },
   )
   await done(foundGroup(node('a'), [at(1)]))
-  const group = await done(Group.at(node('a'), at(1)))
+  const group = await done(Group.connect(node('a'), at(1)))
   const naming = {
     message: expect.stringMatching(/over the transport sr$/),
     hint: expect.stringContaining('"transport: sr"'),
@@ -148,7 +148,7 @@ it.each(['dying-device', 'three-phase'])('the example lab %s plays without TCP',
   const simulation = await startSimulation(parseLab(path, text), {
     world: new World(),
     isSilent: true,
-    say() {},
+    log() {},
   })
   await simulation.runTo(simulation.lastMs + 1_000)
   const { nodes } = simulation.world

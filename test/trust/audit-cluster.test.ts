@@ -47,7 +47,9 @@ function start(number: number, more: object) {
 async function logOf(number: number): Promise<string> {
   const name = auditFileName(1)
   const bytes = (await world.until(readIfExists(world.node(`n${number}`).disk, `/audit/${name}`, 2 ** 24)))!
-  expect(verifyAudit([{ name, read: () => bytes }], { roots: ca.root.chain, isWhole: true }).fault).toBeNull()
+  expect(
+    verifyAudit([{ name, read: () => bytes }], { roots: ca.root.chain, isComplete: true }).fault,
+  ).toBeNull()
   return [...linesIn(bytes)]
     .map(line => parseEntry(line)!.entry)
     .map(({ by, proof, action, detail }) => `${by} ${proof} ${action} ${JSON.stringify(detail)}`)

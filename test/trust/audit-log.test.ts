@@ -152,7 +152,7 @@ describe('audit log: on the disk', () => {
     expect(own.verify(Object.fromEntries(files))).toMatchObject({ fault: null, lapsed: 0 })
     for (const gone of [0, 1])
       expect(own.verify(Object.fromEntries(files.toSpliced(gone, 1))).fault?.kind).toBe('removed')
-    expect(own.verify(Object.fromEntries(files.slice(1)), { isWhole: false }).fault).toBeNull()
+    expect(own.verify(Object.fromEntries(files.slice(1)), { isComplete: false }).fault).toBeNull()
     await expect(machine.open({ node: 'node:n2' })).rejects.toThrow('is the audit log of node:n1')
   })
 
@@ -166,9 +166,9 @@ describe('audit log: on the disk', () => {
       for (let life = 0; life < 5; life++) {
         const log = await machine.open(options)
         let left = random.below(14)
-        await new Promise<void>(onOff => {
+        await new Promise<void>(onPowerOff => {
           machine.disk.settings.fault = () =>
-            left-- === 0 ? { kind: 'power', onOff } : random.below(8) === 0 ? { kind: 'error' } : null
+            left-- === 0 ? { kind: 'power', onPowerOff } : random.below(8) === 0 ? { kind: 'error' } : null
           const write = async (): Promise<void> => {
             while (left >= 0)
               confirmed = Math.max(

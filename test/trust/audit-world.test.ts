@@ -44,7 +44,7 @@ it('has an entry for every key in the store, after a kill and a loss of power in
   const name = auditFileName(1)
   const bytes = (await world.until(readIfExists(world.node('n1').disk, `/audit/${name}`, 2 ** 24)))!
   expect(
-    verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isWhole: true }).fault,
+    verifyAudit([{ name, read: () => bytes }], { roots: authority.root.chain, isComplete: true }).fault,
   ).toBeNull()
   for (const key of keys)
     expect(bytes.toString()).toMatch(new RegExp(`"by":"person:alice","proof":"signed".*"put":"${key}"`))

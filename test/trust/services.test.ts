@@ -739,7 +739,7 @@ links: [{ segment: lan, members: [keeper, a, b, caller] }]
 
   it('gives a service that moves its own rule, wherever it runs', async () => {
     const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-      say: () => {},
+      log: () => {},
       isSilent: true,
     })
     const { world } = lab

@@ -324,6 +324,6 @@ export const ROWS = [
     })
     const locks = new Locks()
     times(size, i => locks.add(`t${i}`, accessOf(put(`k/${i}`))))
-    return i => locks.meets(put(`k/${spread(i, size)}/other`))
+    return i => locks.conflictsWith(put(`k/${spread(i, size)}/other`))
   }),
 ]

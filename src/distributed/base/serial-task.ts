@@ -23,7 +23,7 @@ export class SerialTask {
   }
 
   /** Schedules a run in `ms` milliseconds, unless one is triggered sooner. */
-  in(ms: number): void {
+  schedule(ms: number): void {
     if (!this.isClosed) this.time.timers.arm(this.timer, after(this.time.clock.now(), milliseconds(ms)))
   }
 

@@ -5,7 +5,7 @@ type Jugs = readonly [small: number, large: number]
 
 /** Two jugs of 3 and 5 litres; somebody wants exactly so many in the large one. */
 const jugs = (wanted: number): Model<Jugs> => ({
-  first: [0, 0],
+  initial: [0, 0],
   keyOf: jugs => jugs.join(),
   *moves([small, large]): Generator<Move<Jugs>> {
     yield [() => 'fill the small one', [3, large]]
@@ -24,7 +24,7 @@ describe('campaign/explore', () => {
   it('finds one of the shortest runs to a problem', () => {
     expect(explore(jugs(4))).toMatchObject({
       problem: '4 litres',
-      run: [
+      trace: [
         'fill the large one',
         'large into small',
         'empty the small one',
@@ -36,9 +36,9 @@ describe('campaign/explore', () => {
   })
 
   it('sees all states if there is none, and says if there are too many', () => {
-    expect(explore(jugs(6))).toEqual({ states: 16, isComplete: true, problem: null, run: [] })
+    expect(explore(jugs(6))).toEqual({ states: 16, isComplete: true, problem: null, trace: [] })
     expect(explore(jugs(6), () => null, 10)).toMatchObject({ isComplete: false, problem: null })
     const checkState = ([small]: Jugs): string | null => (small === 3 ? 'the small one is full' : null)
-    expect(explore(jugs(6), checkState)).toMatchObject({ run: ['fill the small one'] })
+    expect(explore(jugs(6), checkState)).toMatchObject({ trace: ['fill the small one'] })
   })
 })

@@ -7,7 +7,7 @@
 export type Move<S> = readonly [what: () => string, next: S]
 
 export interface Model<S> {
-  readonly first: S
+  readonly initial: S
   /** Two states with the same key have the same future. */
   keyOf(state: S): string
   /** Returns the moves from a state. Must be deterministic, including their order. */
@@ -22,7 +22,7 @@ export interface Exploration {
   readonly isComplete: boolean
   readonly problem: string | null
   /** The moves that led to the problem. */
-  readonly run: readonly string[]
+  readonly trace: readonly string[]
 }
 
 const STATES_MAX = 5_000_000
@@ -33,9 +33,9 @@ export function explore<S>(
   checkState: (state: S) => string | null = () => null,
   statesMax = STATES_MAX,
 ): Exploration {
-  const seen = new Set([model.keyOf(model.first)])
+  const seen = new Set([model.keyOf(model.initial)])
   /** States not expanded yet, and how each was reached: its parent state and the move. */
-  const states: (S | null)[] = [model.first]
+  const states: (S | null)[] = [model.initial]
   const origins: number[] = [-1]
   const choices: number[] = [0]
   const pathTo = (at: number): number[] => (at === 0 ? [] : [...pathTo(origins[at]!), choices[at]!])
@@ -43,7 +43,7 @@ export function explore<S>(
     states: seen.size,
     isComplete,
     problem,
-    run: replay(model, path),
+    trace: replay(model, path),
   })
   for (let at = 0; at < states.length; at++) {
     const state = states[at]!
@@ -68,7 +68,7 @@ export function explore<S>(
 }
 
 function replay<S>(model: Model<S>, path: readonly number[]): string[] {
-  let state = model.first
+  let state = model.initial
   return path.map(choice => {
     const [describe, next] = [...model.moves(state)][choice]!
     state = next

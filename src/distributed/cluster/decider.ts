@@ -79,7 +79,7 @@ export class Decider {
     const changes = this.planWorkChanges(view)
     if (next !== null || changes.length > 0) {
       // Whether or not the write succeeds, check again after a heartbeat, unless a change arrives first.
-      this.task.in(heartbeatMs)
+      this.task.schedule(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
     if (isMaster) this.countTask.trigger()
@@ -92,7 +92,7 @@ export class Decider {
       return planWorkChanges(cluster, view, this.session.incarnation, rule)
     } catch (error) {
       rethrow(error)
-      this.task.in(heartbeatMs)
+      this.task.schedule(heartbeatMs)
       return []
     }
   }
@@ -121,7 +121,7 @@ export class Decider {
     const turn = successors(cluster).findIndex(({ incarnation }) => incarnation === this.session.incarnation)
     if (turn < 0) return false
     const leftMs = Math.min(turn, TURNS_MAX) * heartbeatMs - between(this.vacantSince, now) / 1_000
-    if (leftMs > 0) this.task.in(leftMs)
+    if (leftMs > 0) this.task.schedule(leftMs)
     return leftMs <= 0
   }
 
@@ -130,9 +130,9 @@ export class Decider {
     const { cluster, xdr } = this.options
     const { keys, view, viewRevision } = cluster
     const { incarnation } = this.session
-    const operations: Operation[] = changes.map(({ before, now }) => {
+    const operations: Operation[] = changes.map(({ before, after }) => {
       const key = keys.work(`${before.group}/${before.name}`)
-      const change = now === null ? remove(key) : put(key, xdr.encode(pieceAssignmentXdr, now))
+      const change = after === null ? remove(key) : put(key, xdr.encode(pieceAssignmentXdr, after))
       return ifUnchanged(key, before.revision, change)
     })
     if (next !== null) operations.push(put(keys.view, xdr.encode(viewXdr, next)))

@@ -19,17 +19,17 @@ export interface Latency {
   readonly lastUs: number
   readonly reportedUs: number
   /** Number of consecutive heartbeats far from the reported latency: positive if slower, negative if faster. */
-  readonly apart: number
+  readonly outlierStreak: number
 }
 
-export const UNKNOWN: Latency = { meanUs: 0, lastUs: 0, reportedUs: 0, apart: 0 }
+export const UNKNOWN: Latency = { meanUs: 0, lastUs: 0, reportedUs: 0, outlierStreak: 0 }
 
 /**
  * Records an answered heartbeat. Each change of `reportedUs` is sent to the other members, so it changes only when the
  * latency has doubled or halved.
  */
 export function updateLatency(
-  { meanUs, lastUs, reportedUs, apart: outliers }: Latency,
+  { meanUs, lastUs, reportedUs, outlierStreak: outliers }: Latency,
   us: number,
   heartbeatMs: number,
 ): Latency {
@@ -38,10 +38,11 @@ export function updateLatency(
   const times = Math.max(mean, noiseUs) / Math.max(reportedUs, noiseUs)
   const next =
     reportedUs === 0 || times >= 2 ? Math.max(outliers, 0) + 1 : times <= 0.5 ? Math.min(outliers, 0) - 1 : 0
-  if (next < WORSE_AFTER && next > -BETTER_AFTER) return { meanUs: mean, lastUs: us, reportedUs, apart: next }
+  if (next < WORSE_AFTER && next > -BETTER_AFTER)
+    return { meanUs: mean, lastUs: us, reportedUs, outlierStreak: next }
   // The mean still lags behind a sudden rise, and a figure that is less than half too low would never be corrected.
   const currentUs = Math.max(mean, Math.min(us, lastUs))
-  return { meanUs: currentUs, lastUs: us, reportedUs: Math.max(1, Math.round(currentUs)), apart: 0 }
+  return { meanUs: currentUs, lastUs: us, reportedUs: Math.max(1, Math.round(currentUs)), outlierStreak: 0 }
 }
 
 /** Incarnations that are much slower than the others. If all are slow, the store or the network is at fault. */

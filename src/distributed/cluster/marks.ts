@@ -39,19 +39,19 @@ export function viewRoleMark(cluster: Cluster, view: View, role: 'master' | 'mem
 export const dropoutMark = (reason: string) =>
   ({ kind: 'member', text: `is out of its cluster: ${reason}`, role: [PART, null] }) as const
 
-export function assignmentMark(cluster: Cluster, { before, now }: PieceChange, view: View): Mark {
+export function assignmentMark(cluster: Cluster, { before, after }: PieceChange, view: View): Mark {
   const key = `${before.group}/${before.name}`
   const nameOf = (member: bigint): string | undefined =>
     view.members.find(({ incarnation }) => incarnation === member)?.name
   const mark = (text: string): Mark => ({ kind: 'job', text, key })
-  if (now === null) return mark(`removes the piece ${key}`)
-  if (now.next !== 0n)
-    return mark(`asks ${nameOf(now.owner)} to hand the piece ${key} over to ${nameOf(now.next)}`)
-  if (now.owner === 0n) return mark(`finds no member for the piece ${key}`)
+  if (after === null) return mark(`removes the piece ${key}`)
+  if (after.next !== 0n)
+    return mark(`asks ${nameOf(after.owner)} to hand the piece ${key} over to ${nameOf(after.next)}`)
+  if (after.owner === 0n) return mark(`finds no member for the piece ${key}`)
   const isOrphan = before.owner !== 0n && nameOf(before.owner) === undefined
   return {
-    ...mark(`gives the piece ${key} to ${nameOf(now.owner)}${isOrphan ? ': its owner is gone' : ''}`),
-    name: assignmentName(key, now.number),
+    ...mark(`gives the piece ${key} to ${nameOf(after.owner)}${isOrphan ? ': its owner is gone' : ''}`),
+    name: assignmentName(key, after.number),
     because: isOrphan ? [viewName(cluster, view)] : [],
   }
 }

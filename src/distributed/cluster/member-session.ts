@@ -98,7 +98,7 @@ export class MemberSession {
         const elapsed = between(sentAt, time.clock.now())
         const pulse = new Pulse(this.options, grant, heartbeatMs, elapsed, us => this.measure(us))
         try {
-          await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
+          await doIf(this.store, [], [put(keys.heartbeat(name), new Uint8Array(0), grant.lease)])
           await anyAborted(pulse.signal, this.signal)
         } finally {
           void pulse.release().catch(() => {})

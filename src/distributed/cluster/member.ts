@@ -59,7 +59,7 @@ function pieceKeys(group: string, names: readonly string[]): string[] {
 }
 
 interface MemberParts {
-  readonly seat: MemberSession
+  readonly session: MemberSession
   readonly decider: Decider
   readonly worker: PieceWorker
 }
@@ -122,7 +122,7 @@ export class Member {
   private serves: readonly ServedGroup[] = []
   private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
-  private readonly acts = new Set<Piece>()
+  private readonly activities = new Set<Piece>()
   private parts: MemberParts | null = null
   private reportedView: View | null = null
   private role: 'master' | 'member' | null = null
@@ -166,7 +166,7 @@ export class Member {
 
   /** Id of the current membership, which changes on every rejoin. Null while this member is not in the cluster. */
   get incarnation(): bigint | null {
-    return this.parts?.seat.incarnation ?? null
+    return this.parts?.session.incarnation ?? null
   }
 
   /** True once {@link leave} was called. Such a member never joins again. */
@@ -197,7 +197,7 @@ export class Member {
   }
 
   private session(): MemberSession {
-    if (this.parts !== null) return this.parts.seat
+    if (this.parts !== null) return this.parts.session
     throw new StackError('ERR_NOT_CONNECTED', `${this.name} is not a member now`, {
       hint: 'it joins by itself as soon as the store answers; onView reports when',
     })
@@ -227,7 +227,7 @@ export class Member {
     )
     this.programs.set(group, program)
     this.serves = [...this.serves.filter(served => served.group !== group), { group, weight }]
-    await this.parts?.seat.publish({ serves: this.serves })
+    await this.parts?.session.publish({ serves: this.serves })
     this.reconcile()
   }
 
@@ -239,7 +239,7 @@ export class Member {
     checkName(group, 'group of work')
     this.programs.delete(group)
     this.serves = this.serves.filter(served => served.group !== group)
-    void this.parts?.seat.publish({ serves: this.serves }).catch(() => {})
+    void this.parts?.session.publish({ serves: this.serves }).catch(() => {})
     const runs = [...this.running.values()].filter(({ piece }) => piece.group === group)
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} no longer does the work of ${group}`)
     for (const { piece } of runs) piece.stop(reason)
@@ -260,12 +260,12 @@ export class Member {
     const act = new Piece(session, '', name, session.incarnation)
     const stop = (): void => act.stop(session.signal.reason)
     session.signal.addEventListener('abort', stop, { once: true })
-    this.acts.add(act)
+    this.activities.add(act)
     try {
       return await program(act)
     } finally {
       session.signal.removeEventListener('abort', stop)
-      this.acts.delete(act)
+      this.activities.delete(act)
       this.change?.()
     }
   }
@@ -333,10 +333,10 @@ export class Member {
       this.reportView(view)
     const { parts } = this
     // This member's presence key was removed. Others take over once its lease has ended.
-    if (parts !== null && present.get(this.name)?.incarnation !== parts.seat.incarnation) {
-      if (this.cluster.revision >= parts.seat.incarnation) parts.seat.lease.lose()
+    if (parts !== null && present.get(this.name)?.incarnation !== parts.session.incarnation) {
+      if (this.cluster.revision >= parts.session.incarnation) parts.session.lease.lose()
     }
-    if (parts !== null && view !== null) this.markRole(view, parts.seat.incarnation)
+    if (parts !== null && view !== null) this.markRole(view, parts.session.incarnation)
     parts?.worker.reconcile()
     parts?.decider.reconcile()
     this.change?.()
@@ -399,14 +399,14 @@ export class Member {
         `${this.name} dropped out: ${(session.signal.reason as Error).message}`,
       )
       // Release the lease once our programs have returned, so that other members need not wait for it to expire.
-      while ((worker.isBusy || this.acts.size > 0) && this.cluster.registered.has(this.name))
+      while ((worker.isBusy || this.activities.size > 0) && this.cluster.registered.has(this.name))
         await this.waitForChange()
       await session.release().catch(() => {})
     }
   }
 
   private async openSession(): Promise<MemberSession | null> {
-    if (!this.mirror.isKnown || this.cluster.registered.has(this.name)) return null
+    if (!this.mirror.isSynced || this.cluster.registered.has(this.name)) return null
     const { store, time, cluster, xdr, name, heartbeatMs } = this
     const { address = '' } = this.options
     const presence = {
@@ -438,7 +438,7 @@ export class Member {
       },
       session,
     )
-    return { seat: session, decider, worker }
+    return { session, decider, worker }
   }
 
   /** Resolves when the cluster has changed, or a heartbeat later. */
@@ -457,11 +457,11 @@ export class Member {
     // Bound the wait: if the store is unreachable, the membership expires anyway.
     if (parts !== null)
       await Promise.race([this.handOver(parts).catch(() => {}), delay(time, heartbeatMs * TTL_HEARTBEATS)])
-    parts?.seat.lease.lose()
+    parts?.session.lease.lose()
     this.mirror.end()
   }
 
-  private async handOver({ seat: session, worker }: MemberParts): Promise<void> {
+  private async handOver({ session, worker }: MemberParts): Promise<void> {
     await session.publish({ isLeaving: true })
     const hasOthers = (): boolean =>
       [...this.cluster.registered.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)
@@ -471,8 +471,8 @@ export class Member {
     // Work that no other member took over stops here.
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} leaves its cluster`)
     worker.close(reason)
-    for (const act of this.acts) act.stop(reason)
-    while (worker.isBusy || this.acts.size > 0) await this.waitForChange()
+    for (const act of this.activities) act.stop(reason)
+    while (worker.isBusy || this.activities.size > 0) await this.waitForChange()
     await session.release()
   }
 }

@@ -22,7 +22,7 @@ export interface MirroredState {
    * @param hasChanged - the answer ended with a complete revision, which the store may still be sending to other
    * clients
    */
-  onAnswer?(askedAt: Instant, hasChanged: boolean): Promise<void>
+  onReply?(askedAt: Instant, hasChanged: boolean): Promise<void>
 }
 
 /** Long-poll timeout in ms for a request for changes. */
@@ -48,7 +48,7 @@ export class Mirror {
   }
 
   /** Whether the mirror is complete: everything was read, and no change was missed after that read. */
-  get isKnown(): boolean {
+  get isSynced(): boolean {
     return this.next !== null
   }
 
@@ -64,7 +64,7 @@ export class Mirror {
       try {
         const sentAt = this.time.clock.now()
         const hasChanged = this.next === null ? await this.read() : await this.follow(this.next)
-        if (!this.isClosed) await this.mirrored.onAnswer?.(sentAt, hasChanged)
+        if (!this.isClosed) await this.mirrored.onReply?.(sentAt, hasChanged)
       } catch (error) {
         // If the missed changes were compacted, read everything again. Otherwise resume at the last revision, so that
         // none is skipped.

@@ -10,13 +10,13 @@ export interface ClusterKeys {
   readonly prefix: string
   readonly view: string
   readonly here: (member: string) => string
-  readonly pulse: (member: string) => string
+  readonly heartbeat: (member: string) => string
   readonly drops: (member: string) => string
   /**
    * Exists while a service cannot work. Its value is `1 INCARNATION SENTENCE`, where 1 is the format's version.
    * @param service - MEMBER/KIND
    */
-  readonly trouble: (service: string) => string
+  readonly problem: (service: string) => string
   /** @param piece - GROUP/NAME */
   readonly work: (piece: string) => string
 }
@@ -34,9 +34,9 @@ export function clusterKeys(cluster: string): ClusterKeys {
     prefix,
     view: `${prefix}view`,
     here: keyIn('here/'),
-    pulse: keyIn('pulse/'),
+    heartbeat: keyIn('pulse/'),
     drops: keyIn('drops/'),
-    trouble: keyIn('trouble/'),
+    problem: keyIn('trouble/'),
     work: keyIn('work/'),
   }
 }

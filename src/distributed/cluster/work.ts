@@ -7,7 +7,7 @@ import type { PieceAssignment, View } from './member-types.ts'
 /** A piece's old and new state; null: it is removed. */
 export interface PieceChange {
   readonly before: PieceRecord
-  readonly now: PieceAssignment | null
+  readonly after: PieceAssignment | null
 }
 
 /** Factor on the weight of a slow member. */
@@ -81,7 +81,7 @@ function planGroupChanges(
   for (const before of pieces) {
     const isOwned = registered.has(before.owner)
     if (before.isOver) {
-      if (!isOwned) changes.push({ before, now: null })
+      if (!isOwned) changes.push({ before, after: null })
       continue
     }
     const to = wanted.get(before.name)
@@ -89,9 +89,9 @@ function planGroupChanges(
     // Assign directly only if the piece has no live owner: an owner must stop and hand the piece over itself. The
     // current revision is a safe fencing number, because all later revisions are larger.
     if (!isOwned)
-      changes.push({ before, now: { owner: to, number: cluster.revision, next: 0n, isOver: false } })
+      changes.push({ before, after: { owner: to, number: cluster.revision, next: 0n, isOver: false } })
     else if (before.next !== (to === before.owner ? 0n : to))
-      changes.push({ before, now: { ...toAssignment(before), next: to === before.owner ? 0n : to } })
+      changes.push({ before, after: { ...toAssignment(before), next: to === before.owner ? 0n : to } })
   }
   return changes
 }

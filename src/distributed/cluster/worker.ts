@@ -36,7 +36,7 @@ export interface WorkerContext {
 
 export interface PieceRun {
   readonly piece: Piece
-  readonly seat: MemberSession
+  readonly session: MemberSession
   /** Its program has returned. */
   hasStopped: boolean
 }
@@ -74,8 +74,8 @@ export class PieceWorker {
       if (piece.next === 0n && !piece.isOver) this.begin(key, piece)
     }
     for (const [key, run] of running) {
-      if (run.seat === this.session && !this.isOurs(key)) run.piece.stop()
-      if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.seat.incarnation) running.delete(key)
+      if (run.session === this.session && !this.isOurs(key)) run.piece.stop()
+      if (run.hasStopped && cluster.pieces.get(key)?.owner !== run.session.incarnation) running.delete(key)
     }
     this.releases.trigger()
   }
@@ -91,13 +91,13 @@ export class PieceWorker {
     const before = running.get(key)
     if (before !== undefined && (!before.hasStopped || !before.piece.signal.aborted)) return
     // A finished piece is about to be removed, so do not restart it.
-    if (before?.seat === this.session && before.piece.isFinished) return
+    if (before?.session === this.session && before.piece.isFinished) return
     const program = programs.get(group)
     if (program === undefined) return
     const store = this.fencedStore(key, number, () => run.hasStopped && run.piece.signal.aborted)
     const run: PieceRun = {
       piece: new Piece(this.session, group, name, number, store),
-      seat: this.session,
+      session: this.session,
       hasStopped: false,
     }
     running.set(key, run)
@@ -146,14 +146,14 @@ export class PieceWorker {
   close(reason: unknown): void {
     this.isClosed = true
     this.releases.end()
-    for (const { piece, seat: session } of this.context.running.values())
+    for (const { piece, session } of this.context.running.values())
       if (session === this.session) piece.stop(reason)
   }
 
   /** Whether any program is still running. */
   get isBusy(): boolean {
     return [...this.context.running.values()].some(
-      ({ seat: session, hasStopped }) => session === this.session && !hasStopped,
+      ({ session, hasStopped }) => session === this.session && !hasStopped,
     )
   }
 
@@ -166,7 +166,7 @@ export class PieceWorker {
       const run = running.get(key)
       if (run !== undefined && !run.hasStopped) continue
       const location = cluster.keys.work(key)
-      const isFinished = run?.seat === this.session && run.piece.isFinished
+      const isFinished = run?.session === this.session && run.piece.isFinished
       if (piece.isOver || isFinished) operations.push(ifUnchanged(location, piece.revision, remove(location)))
       else if (piece.next !== 0n) {
         const now = { owner: piece.next, number: cluster.revision, next: 0n, isOver: false }
@@ -176,7 +176,7 @@ export class PieceWorker {
       }
     }
     if (operations.length === 0 || this.session.signal.aborted) return
-    this.releases.in(heartbeatMs)
+    this.releases.schedule(heartbeatMs)
     await doIf(this.session.store, [], operations).catch(() => {})
   }
 }

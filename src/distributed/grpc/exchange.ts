@@ -21,11 +21,11 @@ export interface Exchange<Q, A> extends CallHeaders {
   /** Called when the client has sent its last request. */
   onRequestsEnd: () => void
   /** Called once if the client is gone before the call ended. */
-  onGone: () => void
+  onCancel: () => void
   /** Called when the client accepts answers again, after {@link isBehind}. */
   onDrain: () => void
   /** Whether answers are queued for the client. If so, pause sending. */
-  readonly isBehind: boolean
+  readonly needsDrain: boolean
   /** Whether the call has ended or its client is gone. */
   readonly isClosed: boolean
   send(answer: Partial<A>): void
@@ -38,9 +38,9 @@ export interface CallContext extends CallHeaders {
   /** Size of the request as received, in bytes. */
   readonly requestBytes: number
   /** Whether the client is gone. */
-  readonly isGone: boolean
+  readonly isCancelled: boolean
   /** Called once if the client is gone before it has its answer. */
-  onGone: (() => void) | null
+  onCancel: (() => void) | null
 }
 
 /** Describes a gRPC method. */

@@ -34,7 +34,7 @@ export class MessageReader {
   }
 
   /** Whether the input so far ends at a message boundary. */
-  get isWhole(): boolean {
+  get isAtBoundary(): boolean {
     return this.headBytes === 0
   }
 

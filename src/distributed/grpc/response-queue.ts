@@ -6,7 +6,7 @@ import { GrpcError } from './status.ts'
 
 /** How answers reach a client. */
 export interface ResponseSink {
-  readonly isGone: boolean
+  readonly isCancelled: boolean
   write(answer: object): void
   writeInSteps(answer: object): Steps<void>
   /** Called after the last answer. */
@@ -43,9 +43,9 @@ export class ResponseQueue {
     else {
       this.waiting = [response]
       this.pacer
-        .runLater(this.writeAll(this.waiting), () => this.sink.isGone)
+        .runLater(this.writeAll(this.waiting), () => this.sink.isCancelled)
         .catch(error => {
-          if (!this.sink.isGone)
+          if (!this.sink.isCancelled)
             this.sink.finish(new GrpcError('INTERNAL', `grpc: error while marshaling: ${error}`))
         })
     }

@@ -24,7 +24,7 @@ const HIGH_WATER_BYTES = 64 * 1024
 export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, ResponseSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
-  onGone: () => void = () => {}
+  onCancel: () => void = () => {}
   onDrain: () => void = () => {}
   requestBytes = 0
   readonly peer: PeerIdentity | null
@@ -58,7 +58,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     stream.onHeaders = () => this.requestsEnd()
     stream.onReset = () => {
       this.isClosed = true
-      this.onGone()
+      this.onCancel()
     }
     stream.onDrain = () => this.onDrain()
     if (served.kind === 'many') served.begin(this)
@@ -68,11 +68,11 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
     return http2Field(this.headers, name)
   }
 
-  get isBehind(): boolean {
+  get needsDrain(): boolean {
     return this.responses.isBusy || this.stream.queuedBytes > HIGH_WATER_BYTES
   }
 
-  get isGone(): boolean {
+  get isCancelled(): boolean {
     return this.stream.isClosed
   }
 
@@ -89,7 +89,7 @@ export class GrpcServerCall implements Exchange<unknown, unknown>, CallContext, 
   /** Called when the client has sent its last request. */
   requestsEnd(): void {
     if (this.isClosed) return
-    if (!this.reader.isWhole) return this.end(new GrpcError('INTERNAL', 'unexpected EOF'))
+    if (!this.reader.isAtBoundary) return this.end(new GrpcError('INTERNAL', 'unexpected EOF'))
     if (this.handler.kind === 'many') this.onRequestsEnd()
     else if (!this.hasRequest) this.end(new GrpcError('INTERNAL', 'EOF'))
   }

@@ -60,7 +60,7 @@ export class GrpcServer {
     const caller: GrpcCaller = {
       admission,
       address: tcp.remote.address,
-      pacer: Pacer.of(runtime),
+      pacer: Pacer.forNode(runtime),
       refusal: null,
     }
     const renewal = new Timer(() => connection.http2.requestReconnect('the certificate ends soon'))

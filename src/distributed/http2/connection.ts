@@ -169,7 +169,7 @@ export class Http2Connection implements StreamCarrier {
     this.isClosed = true
     for (const stream of [...this.streams.values()]) {
       this.removeStream(stream)
-      stream.over(reason)
+      stream.markClosed(reason)
     }
     this.handlers.onEnd(reason)
   }
@@ -344,7 +344,7 @@ export class Http2Connection implements StreamCarrier {
     const stream = this.streams.get(id)
     if (stream === undefined) return this.onClosedStreamFrame(h2.RST_STREAM, id)
     this.drop(stream)
-    stream.over(h2.errorName(payload.readUInt32BE(0)))
+    stream.markClosed(h2.errorName(payload.readUInt32BE(0)))
   }
 
   private onSettings({ flags, stream, payload }: Frame): void {
@@ -388,7 +388,7 @@ export class Http2Connection implements StreamCarrier {
     if (more === 0) return this.reset(stream, 'PROTOCOL_ERROR')
     stream.sendWindow += more
     if (stream.sendWindow > h2.WINDOW_BYTES_MAX) return this.reset(stream, 'FLOW_CONTROL_ERROR')
-    if (stream.isWaiting) this.flood.renew(this.streams.size)
+    if (stream.hasQueuedData) this.flood.renew(this.streams.size)
     this.sender.add(stream)
   }
 
@@ -403,7 +403,7 @@ export class Http2Connection implements StreamCarrier {
       if (this.isClient && stream.id > last) {
         this.removeStream(stream)
         this.closedStreams.addReset(stream.id)
-        stream.over(reason)
+        stream.markClosed(reason)
       }
     if (this.streams.size === 0) this.closed(reason)
   }
@@ -426,7 +426,7 @@ export class Http2Connection implements StreamCarrier {
   reset(stream: Http2Stream, reason: Http2ErrorName): void {
     this.putReset(stream.id, reason)
     this.drop(stream)
-    stream.over(reason)
+    stream.markClosed(reason)
     this.afterEvent()
   }
 
@@ -458,7 +458,7 @@ export class Http2Connection implements StreamCarrier {
   private removeIfEnded(stream: Http2Stream): void {
     if (!stream.ended || !stream.peerEnded || stream.isClosed) return
     this.drop(stream)
-    stream.over(null)
+    stream.markClosed(null)
   }
 
   private drop(stream: Http2Stream): void {

@@ -66,7 +66,7 @@ export class Sender {
 
   /** Sends a stream's queued data, now or later. */
   add(stream: Http2Stream): void {
-    if (!stream.isWaiting) return
+    if (!stream.hasQueuedData) return
     this.ready.add(stream)
     this.pump()
   }
@@ -105,7 +105,7 @@ export class Sender {
     this.window -= bytes.length
     stream.sendWindow -= bytes.length
     this.output.frame(DATA, isEnd ? END_STREAM : 0, stream.id, bytes)
-    if (!stream.isWaiting) {
+    if (!stream.hasQueuedData) {
       this.ready.delete(stream)
       stream.drained()
       this.onDrained(stream)

@@ -85,7 +85,7 @@ export class Http2Stream {
   }
 
   /** For the connection: whether any data is queued. */
-  get isWaiting(): boolean {
+  get hasQueuedData(): boolean {
     return this.queue.length > 0
   }
 
@@ -115,7 +115,7 @@ export class Http2Stream {
   }
 
   /** For the connection: marks the stream as closed. `reason` is null if it ended normally. */
-  over(reason: string | null): void {
+  markClosed(reason: string | null): void {
     if (this.isClosed) return
     this.isClosed = true
     this.queue.length = 0

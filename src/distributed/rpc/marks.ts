@@ -24,17 +24,22 @@ function markStep(
   watcher: MarkWatcher,
   { name, program }: Procedure,
   xid: number,
-  step: { text: (call: string) => string; is?: Step; after?: Step | undefined; misses?: string | undefined },
+  step: {
+    text: (call: string) => string
+    name?: Step
+    after?: Step | undefined
+    unansweredBy?: string | undefined
+  },
 ): void {
   if (QUIET_PROGRAMS.has(program)) return
   const number = (xid >>> 0).toString(16).padStart(8, '0')
-  const { text, is, after, misses } = step
+  const { text, name: is, after, unansweredBy } = step
   watcher.mark({
     kind: 'call',
     text: text(`${name} ${number}`),
     ...(is && { name: `${is} ${program} ${number}` }),
     ...(after && { because: [`${after} ${program} ${number}`] }),
-    ...(misses && { misses }),
+    ...(unansweredBy && { misses: unansweredBy }),
   })
 }
 
@@ -46,11 +51,11 @@ export function markSent(
 ): void {
   const server = peerAddress(peer)
   if (transmissions === 0)
-    markStep(watcher, procedure, xid, { text: call => `calls ${call} at ${server}`, is: 'call' })
+    markStep(watcher, procedure, xid, { text: call => `calls ${call} at ${server}`, name: 'call' })
   else {
     const text = (call: string): string =>
       `sends ${call} again: no answer after ${counted(transmissions, 'transmission')}`
-    markStep(watcher, procedure, xid, { text, is: 'call', after: 'call', misses: server })
+    markStep(watcher, procedure, xid, { text, name: 'call', after: 'call', unansweredBy: server })
   }
 }
 
@@ -74,19 +79,19 @@ export function markEnded(
   markStep(watcher, procedure, xid, {
     text: call => `fails to call ${call}: ${reason}${effect}`,
     after: transmissions > 0 ? 'call' : undefined,
-    misses: isLate && peer.includes(':') ? peerAddress(peer) : undefined,
+    unansweredBy: isLate && peer.includes(':') ? peerAddress(peer) : undefined,
   })
 }
 
 export function markRun(watcher: MarkWatcher, procedure: Procedure, xid: number, peer: string): void {
   const text = (call: string): string => `takes ${call} from ${peerAddress(peer)} to run it`
-  markStep(watcher, procedure, xid, { text, is: 'run', after: 'call' })
+  markStep(watcher, procedure, xid, { text, name: 'run', after: 'call' })
 }
 
 /** @param result - `ok`, a status, or the reason for shedding the call */
 export function markReplied(watcher: MarkWatcher, procedure: Procedure, xid: number, result: string): void {
   const text = (call: string): string => `answers ${call}${result === 'ok' ? '' : ` with ${result}`}`
-  markStep(watcher, procedure, xid, { text, is: 'answer', after: 'run' })
+  markStep(watcher, procedure, xid, { text, name: 'answer', after: 'run' })
 }
 
 export function markDuplicate(
@@ -97,5 +102,9 @@ export function markDuplicate(
 ): void {
   const text = (call: string): string =>
     `gets ${call} again, and does not run it: ${DUPLICATES[verdict] ?? 'it has no answer to repeat'}`
-  markStep(watcher, procedure, xid, { text, after: 'call', ...(verdict === 'answered' && { is: 'answer' }) })
+  markStep(watcher, procedure, xid, {
+    text,
+    after: 'call',
+    ...(verdict === 'answered' && { name: 'answer' }),
+  })
 }

@@ -9,7 +9,7 @@ const FAILURE_THRESHOLD = 3
 
 export interface HealthWatchOptions {
   /** Interval between checks, in ms. */
-  readonly everyMs: number
+  readonly intervalMs: number
   /** Returns a sentence while the service could not do its job. */
   check(): string | null
   /** Called when a problem appears or changes, and with null when it is over. */
@@ -42,7 +42,7 @@ export class HealthWatch {
 
   private check(): void {
     const { time, options, problem: before } = this
-    time.timers.arm(this.timer, after(time.clock.now(), milliseconds(options.everyMs)))
+    time.timers.arm(this.timer, after(time.clock.now(), milliseconds(options.intervalMs)))
     this.problem = options.check()
     if (this.recent.push(this.problem !== null) > RECENT_CHECKS) this.recent.shift()
     if (this.problem !== before) options.onChange(this.problem)

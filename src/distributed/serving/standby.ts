@@ -51,7 +51,7 @@ export interface StandbyOptions {
   /** Called when a problem appears or changes, and with null when it is over. */
   onHealth(problem: string | null): void
   /** Reports a failure of {@link acquire} or {@link serve}. @returns the pause before the next attempt, in ms */
-  onTrouble(error: Error): number
+  onError(error: Error): number
 }
 
 export class Standby {
@@ -76,7 +76,7 @@ export class Standby {
     this.options = options
     this.repliedAt = time.clock.now()
     this.watch = new HealthWatch(time, {
-      everyMs: CHECK_MS,
+      intervalMs: CHECK_MS,
       check: () => this.problem(),
       onChange: problem => options.onHealth(problem),
       onCheck: () => this.decide(),
@@ -186,7 +186,7 @@ export class Standby {
   private recordFailure(error: Error): number {
     const until = after(this.time.clock.now(), milliseconds(FAILURE_MS))
     this.failure = { text: `it failed to take over: ${error.message}`, until }
-    return this.options.onTrouble(error)
+    return this.options.onError(error)
   }
 
   /** Ends the turn and releases the lease, so that the next server can take over immediately. */

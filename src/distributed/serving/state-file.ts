@@ -17,14 +17,14 @@ export interface StateFormat<State> extends CheckedJsonFormat {
   /** The service, for messages. */
   readonly owner: string
   /** The hint for a damaged file. */
-  readonly ifDamaged: string
+  readonly damageHint: string
   /** @param saved - undefined if there is no file yet */
   read(saved: unknown): State
 }
 
 function parseState(text: string, path: string, format: StateFormat<unknown>): object {
   const saved = parseCheckedJson(format, text, path)
-  if (saved === null) throw new StackError('ERR_DAMAGED', `${path} is damaged`, { hint: format.ifDamaged })
+  if (saved === null) throw new StackError('ERR_DAMAGED', `${path} is damaged`, { hint: format.damageHint })
   return saved
 }
 

@@ -268,7 +268,7 @@ export class Applier {
 
   private applyVerdict(index: number, verdict: StateVerdict): void {
     const hadFault = this.fault !== null
-    this.comparison.judge(verdict)
+    this.comparison.applyVerdict(verdict)
     if (hadFault && this.fault === null) this.supersededUpTo = index
   }
 
@@ -299,7 +299,7 @@ export class Applier {
       this.versionRefusal(batch.version) ??
       this.commandRefusal(index, call.name) ??
       this.run(index, batch.session, call)
-    this.sessions.keep(session, call.number, reply)
+    this.sessions.cacheReply(session, call.number, reply)
     return reply
   }
 

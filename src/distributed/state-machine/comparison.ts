@@ -254,7 +254,7 @@ export class StateComparison {
     return report
   }
 
-  judge({ checkpoint, reports }: StateVerdict): void {
+  applyVerdict({ checkpoint, reports }: StateVerdict): void {
     const { pending } = this
     if (pending?.index !== checkpoint) return
     this.pending = null

@@ -10,7 +10,7 @@ function withGaps(): Sessions {
   const sessions = new Sessions()
   sessions.open(1)
   const session = sessions.resume(1, 1)!
-  for (const number of [2, 3, 6, 9]) sessions.keep(session, number, replyOf(number))
+  for (const number of [2, 3, 6, 9]) sessions.cacheReply(session, number, replyOf(number))
   return sessions
 }
 
@@ -50,13 +50,13 @@ describe('a session with gaps in its numbers', () => {
   it('frees the room of the replies that it drops, also after a restore', () => {
     const large = new Uint8Array(0.6 * CACHED_REPLY_BYTES_MAX)
     const first = withGaps()
-    first.keep(first.resume(1, 1)!, 12, large)
+    first.cacheReply(first.resume(1, 1)!, 12, large)
     const restored = new Sessions()
     restored.restore(first.save(), 0)
     for (const sessions of [first, restored]) {
       const isKept = (firstOpen: number, number: number): boolean => {
         const session = sessions.resume(1, firstOpen)!
-        sessions.keep(session, number, large)
+        sessions.cacheReply(session, number, large)
         return sessions.replyTo(session, number) === large
       }
       expect([isKept(11, 15), isKept(14, 18)]).toEqual([false, true])

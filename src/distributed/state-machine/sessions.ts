@@ -95,7 +95,7 @@ export class Sessions {
   }
 
   /** Makes room by ending idle sessions. If that is not enough, a retry learns only that the outcome is unknown. */
-  keep(session: MachineSession, number: number, reply: Uint8Array): void {
+  cacheReply(session: MachineSession, number: number, reply: Uint8Array): void {
     const limitBytes = CACHED_REPLY_BYTES_MAX - replyCost(reply)
     if (this.cachedBytes > limitBytes)
       for (const other of this.byId.values()) {

@@ -150,7 +150,7 @@ export function copyOfState(
   }
   const tables: object[] = []
   const bytes = encodeState(state, tables, bytesMax)
-  return () => new CborReader(bytes, 0, number => tables[number]!).whole()
+  return () => new CborReader(bytes, 0, number => tables[number]!).finalValue()
 }
 
 /** @returns the size apart from tables, which is the same for equal states; null if it is larger, or cannot be saved */

@@ -6,10 +6,10 @@ import { HostDisk } from '../../stack/machine/disk.ts'
 
 export function openGate(config: SigningConfig, directory: string, node: GatedNode | null): SignedCode {
   if (node === null) return new SignedCode(config, directory, new HostDisk(null), null)
-  const { runtime, disk, note } = node
-  if (note === null) return new SignedCode(config, directory, disk, null)
+  const { runtime, disk, audit } = node
+  if (audit === null) return new SignedCode(config, directory, disk, null)
   return new SignedCode(config, directory, disk, ({ file, keyId, claims, digest }: SignedFiles): void => {
-    note({
+    audit({
       action: 'code.verified',
       detail: { file, key: keyId, name: claims.name, version: claims.version, digest },
     })

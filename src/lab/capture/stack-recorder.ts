@@ -98,7 +98,7 @@ const linksOf = async (client: ControlClient): Promise<LinkStatus[]> =>
 interface LinkPacket extends RecordedPacket {
   readonly id: number
   readonly isFrame: boolean
-  readonly isOfKernel: boolean
+  readonly isKernelLink: boolean
 }
 
 /** One capture on each link, merged into one recording. */
@@ -182,18 +182,27 @@ class LinkCaptures {
     this.running.set(link, { response, ended })
   }
 
-  private async read(name: string, isOfKernel: boolean, response: IncomingMessage): Promise<void> {
+  private async read(name: string, isKernelLink: boolean, response: IncomingMessage): Promise<void> {
     const reader = new PcapngReader()
     for await (const chunk of response) {
       const packets = reader
         .read(chunk)
-        .filter(({ bytes }) => !isOfKernel || (this.ownCalls?.includes(bytes) ?? true))
+        .filter(({ bytes }) => !isKernelLink || (this.ownCalls?.includes(bytes) ?? true))
       const [link] = reader.interfaces
       if (link === undefined) continue
       const [id, isFrame] = [this.recording.linkId({ ...link, name }), link.linkType === LINKTYPE_ETHERNET]
       const read = packets.map(({ time, flags, bytes, original, comment }) => {
         const isSent = (flags & FLAG_OUTBOUND) !== 0
-        return { id, isFrame, isOfKernel, timeUs: Number(time), isSent, bytes, original, comment }
+        return {
+          id,
+          isFrame,
+          isKernelLink,
+          timeUs: Number(time),
+          isSent,
+          bytes,
+          original,
+          comment,
+        }
       })
       this.order.add(name, read, performance.now())
       if (this.running.size === 1 && this.timers.length > 0)
@@ -204,7 +213,7 @@ class LinkCaptures {
 
   private write(packets: readonly LinkPacket[]): void {
     for (const packet of packets)
-      if (this.arrivals.isNew(packet.bytes, packet.isFrame, packet.id, packet.isSent, packet.isOfKernel))
+      if (this.arrivals.isNew(packet.bytes, packet.isFrame, packet.id, packet.isSent, packet.isKernelLink))
         this.recording.add(packet.id, packet)
   }
 }

@@ -31,7 +31,7 @@ export interface PlannedWire {
   readonly name: string
   readonly link: LabLink
   readonly nodes: readonly [string, string]
-  readonly isOfLargeSegment: boolean
+  readonly isInLargeSegment: boolean
 }
 
 /** The name of a large segment's wire has this before its number. */
@@ -44,11 +44,16 @@ export function wiresOf(topology: Topology): PlannedWire[] {
   const wires: PlannedWire[] = []
   for (const link of topology.links) {
     const names = link.ends.map(end => end.node)
-    const isOfLargeSegment = isLargeSegment(link)
-    const prefix = isOfLargeSegment ? LARGE_SEGMENT_WIRE : 'w'
+    const isInLargeSegment = isLargeSegment(link)
+    const prefix = isInLargeSegment ? LARGE_SEGMENT_WIRE : 'w'
     for (const [i, from] of names.entries())
       for (const to of names.slice(i + 1))
-        wires.push({ name: `${prefix}${wires.length}`, link, nodes: [from, to], isOfLargeSegment })
+        wires.push({
+          name: `${prefix}${wires.length}`,
+          link,
+          nodes: [from, to],
+          isInLargeSegment,
+        })
   }
   return wires
 }
@@ -85,8 +90,8 @@ export function wireLinkName({ link, nodes }: PlannedWire, node: string): string
 }
 
 /** Whether a node can start without a wire: it is of a large segment, and not the first, which has the addresses. */
-export function isDeferred({ link, nodes, isOfLargeSegment }: PlannedWire, node: string): boolean {
-  if (!isOfLargeSegment) return false
+export function isDeferred({ link, nodes, isInLargeSegment }: PlannedWire, node: string): boolean {
+  if (!isInLargeSegment) return false
   const first = link.ends[link.ends[0]!.node === node ? 1 : 0]!.node
   return nodes[0] !== first && nodes[1] !== first
 }

@@ -96,9 +96,9 @@ export function portName({ numbers }: Topology, { name }: LabLink, node: string)
 }
 
 export interface KernelDiff {
-  readonly stay: ReadonlySet<string>
+  readonly retained: ReadonlySet<string>
   /** Objects to remove, in reverse order of creation. */
-  readonly gone: readonly KernelObject[]
+  readonly removed: readonly KernelObject[]
   readonly missing: readonly KernelObject[]
 }
 
@@ -119,8 +119,10 @@ export function diffKernelObjects(
       retained.add(key)
   }
   return {
-    stay: retained,
-    gone: [...there.values()].filter(kernelObject => !retained.has(kernelObjectKey(kernelObject))).reverse(),
+    retained,
+    removed: [...there.values()]
+      .filter(kernelObject => !retained.has(kernelObjectKey(kernelObject)))
+      .reverse(),
     missing: wanted.filter(kernelObject => !retained.has(kernelObjectKey(kernelObject))),
   }
 }

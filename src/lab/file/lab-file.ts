@@ -83,7 +83,7 @@ export function parseLab(
   refuse(new TraceFiles(directory, file.budget).load(copy, countCopies(copy, mode)))
   const numbers = running?.(copy.name)?.numbers
   const expand = (input: LabInput) => {
-    const { links, complaints: ofLinks } = placeLinkModules(features, input, directory)
+    const { links, diagnostics: ofLinks } = placeLinkModules(features, input, directory)
     return { ofLinks, ...expandLab(features, { ...input, links }, mode, directory, numbers) }
   }
   const drawn = expand(copy)
@@ -91,7 +91,7 @@ export function parseLab(
   const input = migrated?.input ?? copy
   const { topology: expanded, complaints: misfits, ofLinks } = input === copy ? drawn : expand(input)
   if (misfits.length === 0) refuse(chargeFlows(input.events ?? [], expanded.events ?? [], file.budget))
-  const { nodes, code, complaints: ofNodes } = placeModules(features, input, expanded, directory)
+  const { nodes, code, diagnostics: ofNodes } = placeModules(features, input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
   const shareProcesses = mode === 'netns' && (input.shareProcesses || options.shareProcesses)
   const topology = {
@@ -107,7 +107,7 @@ export function parseLab(
     ...(input.expect && { expect: input.expect.filter(word => word !== 'ignored') }),
     ...(input.expect?.includes('ignored') && { acceptsIgnored: true }),
   }
-  const diagnostics = [...misfits, ...(migrated?.complaints ?? []), ...ofNodes, ...ofLinks]
+  const diagnostics = [...misfits, ...(migrated?.diagnostics ?? []), ...ofNodes, ...ofLinks]
   const report: ReportDiagnostic = (path, message) => void diagnostics.push({ path, message })
   const plumbed = input.view?.plumbing
   if (plumbed !== undefined && !nodes.some(node => node.name === plumbed))
@@ -125,7 +125,7 @@ export function parseLab(
   if (input.modules === undefined) refuse(queueDiagnostics(input))
   const advice: LabDiagnostic[] = [
     ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
-    ...distinct((migrated?.remarks ?? []).map(asWritten)),
+    ...distinct((migrated?.notices ?? []).map(asWritten)),
     ...unitlessNumbers(file.value),
     ...tinyBursts(file.value),
     ...droppedByEvents(input, placed),

@@ -30,7 +30,7 @@ const builtin = perFeatures(features => {
 interface PlacedModules {
   readonly nodes: readonly LabNode[]
   readonly code: Topology['code']
-  readonly complaints: readonly LabDiagnostic[]
+  readonly diagnostics: readonly LabDiagnostic[]
 }
 
 /** @returns the result of `find`; or `otherwise` if it fails, with the error added to the diagnostics */
@@ -55,7 +55,7 @@ export function placeLinkModules(
   features: Features,
   input: LabInput,
   directory: string,
-): { readonly links: LabInput['links']; readonly complaints: readonly LabDiagnostic[] } {
+): { readonly links: LabInput['links']; readonly diagnostics: readonly LabDiagnostic[] } {
   const diagnostics: LabDiagnostic[] = []
   const attempt = attemptInto(diagnostics)
   const loads = filesOf(input).length > 0
@@ -85,7 +85,7 @@ export function placeLinkModules(
       Object.fromEntries(Object.entries(link[key]).map(([node, end]) => [node, place(end, key, node)]))
     return { ...place(link), from: ends('from'), at: ends('at') }
   })
-  return { links, complaints: diagnostics }
+  return { links, diagnostics }
 }
 
 /**
@@ -167,7 +167,7 @@ export function placeModules(
     topology.mode === 'netns' && (input.modules || verify)
       ? { load, ...verify, ...signingOf({ name: FABRIC }), ...choiceOf({}) }
       : undefined
-  return { nodes, code, complaints: diagnostics }
+  return { nodes, code, diagnostics }
 }
 
 /** Reports the entries with a port that selects nothing, and leaves them out, so that no node reports them again. */

@@ -16,7 +16,7 @@ import type { FlowLimit } from './reports.ts'
 export interface FlowLimits {
   /** By the flow's id. */
   readonly limits: ReadonlyMap<number, FlowLimit>
-  readonly held: readonly LimitedFlow[]
+  readonly limitedFlows: readonly LimitedFlow[]
 }
 
 /** Finds the queues between two nodes. Of paths with equal costs, it includes all. */
@@ -42,8 +42,8 @@ export function flowLimits(
   { sent, received }: WorkloadRecords,
   readings: readonly LinksReading[],
 ): FlowLimits {
-  const [limits, held] = [new Map<number, FlowLimit>(), [] as LimitedFlow[]]
-  if (!sent.some(flow => flow?.sampled)) return { limits, held }
+  const [limits, limitedFlows] = [new Map<number, FlowLimit>(), [] as LimitedFlow[]]
+  if (!sent.some(flow => flow?.sampled)) return { limits, limitedFlows }
   const pathOf = pathFinder(topology, QueueHistory.allIn(readings))
   const flows = []
   for (const { id, sender, receiver } of plannedFlows(plan.schedule)) {
@@ -63,11 +63,11 @@ export function flowLimits(
     })
     const paths = { data: way.map(known), acks: pathOf(to, from).map(known) }
     const own = samples.map(sample => ({ ...sample, type: 'connection' as const, node: from }))
-    const { cause, text } = diagnoseLimit({ own, ways: paths, faults, outline })
+    const { cause, text } = diagnoseLimit({ own, paths, faults, outline })
     limits.set(id, { cause, text })
     const buffers = { send: buffer, receive: received[id]?.buffer ?? null }
     const evidence: BufferedFlow = { from, to, samples, buffers, queues: paths.data }
-    held.push(...limitedByDefault(evidence, plan, topology))
+    limitedFlows.push(...limitedByDefault(evidence, plan, topology))
   }
-  return { limits, held }
+  return { limits, limitedFlows }
 }

@@ -37,7 +37,7 @@ export interface WorkloadContext {
   readonly name: string
   /** As in a sink's order. */
   readonly totalFromUs: number
-  readonly patienceUs: number
+  readonly graceUs: number
   /** With connections that stay open: resolves when the workload may begin. */
   readonly due: Promise<void>
   /** Called when the beginning is certain. It is later than planned if such connections were not open in time. */
@@ -148,7 +148,7 @@ export async function playWorkload(
   plan: WorkloadPlan,
   context: WorkloadContext,
 ): Promise<WorkloadRecords> {
-  const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs } = context
+  const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, graceUs } = context
   const { senders, receivers, schedule, settings, connections } = plan
   let { beginUs } = context
   const sent: SentFlow[] = []
@@ -160,7 +160,7 @@ export async function playWorkload(
   const common = { settings, beginUs, port, naming, ...(connections !== null && { connections }) }
   const openSink = async (name: string): Promise<OpenSink> => {
     const forUs = schedule.sizes === null ? schedule.forUs : null
-    const order = { ...common, forUs, totalFromUs, patienceUs, isBorrowed: lenders.includes(name) }
+    const order = { ...common, forUs, totalFromUs, patienceUs: graceUs, isBorrowed: lenders.includes(name) }
     const sink = await stage.node(name).openSink(order, flow => arrivals.take(flow))
     ends.push(sink)
     sink.done.catch(lose(name))
@@ -219,5 +219,5 @@ export async function playWorkload(
     await closeEnds(ends)
   }
   const records = { beginUs, sent, received: arrivals.received, strays: arrivals.strays, lost }
-  return { ...records, isCutShort: isCutShort && !isDrained(plan, records, stage.nowUs() - patienceUs) }
+  return { ...records, isCutShort: isCutShort && !isDrained(plan, records, stage.nowUs() - graceUs) }
 }

@@ -45,7 +45,7 @@ export interface WorkloadStage extends FlowStage {
   readonly period: Pick<MeasuredPeriod<unknown>, 'open'>
   /** The figures of the links in that period so far. */
   readLinks(): Promise<readonly LinkReport[]>
-  readonly note: NoteDeviation
+  readonly noteDeviation: NoteDeviation
   /** The limit of a sender whose flows have neither a size nor a rate; omitted where computing takes time. */
   capOf?(plan: WorkloadPlan, sender: string): number
   /** Called when a workload has its records, also if it then fails. */
@@ -167,10 +167,10 @@ export class PlayedWorkloads {
       if (hasLongFlows(plan))
         endReadings = this.links.follow(beginUs + warmupUs, sizes === null ? forUs! - warmupUs : null)
       const lateness = lateConnections(beginUs - plannedUs, stage.topology.events?.length ?? 0)
-      if (lateness !== null) stage.note({ ...lateness, place: title })
+      if (lateness !== null) stage.noteDeviation({ ...lateness, place: title })
     }
     const onSent = plan.settings.transport === 'udp' ? release : () => {}
-    const times = { totalFromUs: warmedUpUs(stage.topology), patienceUs: addedDelayUs(stage.topology) }
+    const times = { totalFromUs: warmedUpUs(stage.topology), graceUs: addedDelayUs(stage.topology) }
     const context = {
       beginUs: plannedUs,
       due,
@@ -191,9 +191,9 @@ export class PlayedWorkloads {
     })
     stage.onRecords?.(event, records)
     if (records.isCutShort) throw stage.signal.reason
-    judgeData(stage.note, title, plan, records)
-    const { limits, held } = flowLimits(stage.topology, plan, records, endReadings())
-    noteDefaults(stage.note, title, held, plan, stage.topology)
+    judgeData(stage.noteDeviation, title, plan, records)
+    const { limits, limitedFlows } = flowLimits(stage.topology, plan, records, endReadings())
+    noteDefaults(stage.noteDeviation, title, limitedFlows, plan, stage.topology)
     const { figures, span } = new WorkloadTally(plan, records, limits)
     if (figures.flows === 0) throw new Error('no flow started in the measured time: lengthen "for="')
     const isEmpty =

@@ -25,7 +25,7 @@ events:${events.map(event => `\n  - ${event}`).join('') || ' []'}`
 
 /** @param opensAll - opens every wire before the first packet, as `status` does */
 async function run(topology: Topology, opensAll: boolean): Promise<SimulationReport> {
-  const simulation = await startSimulation(topology, { say: () => {} })
+  const simulation = await startSimulation(topology, { log: () => {} })
   if (opensAll) for (const node of simulation.world.nodes) expect(node.links.size).toBeGreaterThan(1)
   await simulation.runToEnd()
   return simulation.end()
@@ -101,7 +101,7 @@ describe('lab/deferred wires', () => {
   it('a wire that opens during a partition is cut, and a dead sender has its packets delivered', async () => {
     const events = ['at 0s: partition n3,n4 n5', 'at 1s: ping n3 n5 every=1s for=1s']
     const simulation = await startSimulation(segment(33, '{delay: 20ms}', events), {
-      say: () => {},
+      log: () => {},
     })
     const { world } = simulation
     await simulation.runTo(3_000)
@@ -122,7 +122,7 @@ describe('lab/deferred wires', () => {
 
   it('a wire that was never used has its name, for multicast, plumbing and the configuration', async () => {
     const topology = segment(33, '{delay: 1ms}', [])
-    const simulation = await startSimulation(topology, { say: () => {} })
+    const simulation = await startSimulation(topology, { log: () => {} })
     const { world } = simulation
     const heard: string[] = []
     const listener = dgramOn(world.node('n9')).createSocket('udp6', data => heard.push(String(data)))
@@ -147,7 +147,7 @@ describe('lab/deferred wires', () => {
 
   it('replacing the routes removes those that were never used', async () => {
     const topology = segment(33, '{delay: 1ms}', ['at 1s: ping n5 n6 every=1s for=1s'])
-    const simulation = await startSimulation(topology, { say: () => {} })
+    const simulation = await startSimulation(topology, { log: () => {} })
     replaceRoutes(simulation.world.node('n5'), [])
     await simulation.runToEnd()
     expect((await simulation.end()).traffic).toMatchObject([{ answered: 0 }])
@@ -168,7 +168,7 @@ events: [at 0s: ping n7 wall every=1s for=1s]`
       for (const one of entries)
         if (one.type === 'counts' && one.packets > 0) counted.add(`${one.node} ${one.link}`)
     })
-    const simulation = await startSimulation(topology, { say: () => {}, watch })
+    const simulation = await startSimulation(topology, { log: () => {}, watch })
     const open = () => ['n7', 'wall'].map(name => simulation.world.node(name).openLinks.size)
     await simulation.runTo(2_000)
     expect([...counted].sort()).toEqual(['n7 eth0.31', 'wall eth0.6'])

@@ -41,7 +41,7 @@ export class DeferredWires {
   /** Call it before a node starts. @param defers - its configuration leaves out the deferred wires */
   starting(node: string, defers: boolean): void {
     for (const wire of wiresAt(this.wires, node))
-      if (wire.isOfLargeSegment && !(defers && isDeferred(wire, node))) this.use(wire)
+      if (wire.isInLargeSegment && !(defers && isDeferred(wire, node))) this.use(wire)
   }
 
   /** Takes charge of a new node whose configuration leaves out the deferred wires and all routes. */

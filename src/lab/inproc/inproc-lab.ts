@@ -419,7 +419,7 @@ export class InprocLab {
       case 'kill':
         return this.killNode(first)
       case 'power-off':
-        return void (await (this.runner.playOf?.(action)?.(event) ?? this.killNode(first)))
+        return void (await (this.runner.playerFor?.(action)?.(event) ?? this.killNode(first)))
       case 'stop':
         return this.stopNode(first)
       case 'start':
@@ -433,7 +433,7 @@ export class InprocLab {
       case 'continue':
         return this.setPaused(first, action === 'pause')
     }
-    const play = (await labActions(this.features).get(action)?.load?.()) ?? this.runner.playOf?.(action)
+    const play = (await labActions(this.features).get(action)?.load?.()) ?? this.runner.playerFor?.(action)
     if (play === undefined)
       throw new StackError('ERR_NOT_SUPPORTED', `${action} is an event of mode sim only`)
     await play(event, this, this.options.say ?? (() => {}))

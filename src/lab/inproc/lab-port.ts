@@ -72,7 +72,7 @@ async function handleRequest(lab: LiveLab, request: IncomingMessage): Promise<vo
   const text = await readText(request)
   if (text === '') return
   const value = parseJson(text)
-  if (request.url === '/look') return lab.watch.lookAtPlumbing(String(value))
+  if (request.url === '/look') return lab.watch.inspectPlumbing(String(value))
   if (request.url !== '/pace') return lab.happen(value as string)
   if (typeof lab.pace !== 'number') throw new RangeError('this lab runs in real time')
   if (typeof value !== 'number' || !(value >= 0))

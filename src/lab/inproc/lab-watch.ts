@@ -91,7 +91,7 @@ export class LabWatch {
     try {
       this.watches.set(
         node.name,
-        new NodeWatch(node, { nowUs: this.nowUs, sink: this.enqueue, isPrompt: true, hasPackets }),
+        new NodeWatch(node, { nowUs: this.nowUs, sink: this.enqueue, isImmediate: true, hasPackets }),
       )
     } catch (error) {
       if (!(error instanceof StackError)) throw error
@@ -162,7 +162,7 @@ export class LabWatch {
     this.enqueue([{ type: 'finding', us: this.nowUs(), ...finding }])
   }
 
-  lookAtPlumbing(node: string): void {
+  inspectPlumbing(node: string): void {
     this.watches.get(node)?.reportPlumbing()
     if (this.playing === 0) this.flush()
   }

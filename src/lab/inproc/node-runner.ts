@@ -23,7 +23,7 @@ export interface InprocPlace {
   /** Stopping or killing a node ends its pause. Without this method, the lab refuses to pause a node. */
   setPaused?(name: string, isPaused: boolean): void
   /** Returns a simulation's own way to play an action, if it has one. */
-  readonly playOf?: (action: string) => ((event: LabEvent) => unknown) | undefined
+  readonly playerFor?: (action: string) => ((event: LabEvent) => unknown) | undefined
   /** Sets a timer in a simulation's time. */
   readonly after?: (ms: number, callback: () => void) => void
   /** The true time of day in a simulation, in ms since 1970. */
@@ -76,7 +76,7 @@ export class LocalRunner implements InprocPlace {
       disk: machine.beginLife().disk,
       events,
       config,
-      onLife: onIncarnation,
+      onIncarnation,
       directory: '.',
       waitToStart: signal => this.starts.wait(signal),
       start: (fullConfig, given) => Node.open(this.features, fullConfig, { ...options, ...given }),

@@ -48,9 +48,9 @@ export class LabInOneProcess extends LabHandle {
     return capabilitiesOf(this.topology).hasVirtualTime || (await super.accepts(event))
   }
 
-  async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
+  async apply({ text }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
     const before = await queryLab(this.directory, undefined, { signal })
-    return [before.state, (await queryLab(this.directory, words, { signal })).state]
+    return [before.state, (await queryLab(this.directory, text, { signal })).state]
   }
 
   protected override played(): PlayedLab {

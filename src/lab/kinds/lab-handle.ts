@@ -66,7 +66,7 @@ export interface LabVisit {
 export interface LabFault {
   readonly event: LabEvent
   /** The text from which the event was read, as in a lab file. */
-  readonly words: string
+  readonly text: string
 }
 
 /** Stands in for the status of a lab that cannot be asked. */

@@ -18,7 +18,7 @@ export function readFault(features: Features, text: string, topology: Topology):
     const event = readEvent(features, 'at 0s', words, topology)
     if (event.action === 'impair' && !('keep' in event.options)) refuseIneffectiveValues(event)
     if (isMeasurement(event.action)) refuseIgnored(withEvents(topology, [event]), true)
-    return { event, words }
+    return { event, text: words }
   } catch (error) {
     throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
   }

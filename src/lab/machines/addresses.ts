@@ -31,7 +31,7 @@ export interface MachineAddresses {
   /** All addresses of the machine, such as `192.0.2.1/24`. */
   readonly cidrs: readonly string[]
   /** The address at which the engine has reached the machine. */
-  readonly login?: string | undefined
+  readonly loginAddress?: string | undefined
 }
 
 /** @returns the addresses that tunnels may use, those of IPv4 first */
@@ -46,8 +46,8 @@ function usableCidrs({ name, cidrs }: MachineAddresses, networks: readonly strin
 }
 
 /** @returns the machine's own address, with its prefix, at which the engine has reached it */
-const loginCidr = ({ cidrs, login }: MachineAddresses): string | undefined =>
-  login === undefined ? undefined : cidrs.find(cidr => inNetworks([login])(cidrAddress(cidr)))
+const loginCidr = ({ cidrs, loginAddress }: MachineAddresses): string | undefined =>
+  loginAddress === undefined ? undefined : cidrs.find(cidr => inNetworks([loginAddress])(cidrAddress(cidr)))
 
 /**
  * A machine that was reached at an address that it lacks is behind NAT. It keeps its own addresses unless `--network`
@@ -57,12 +57,12 @@ function withNatAddresses(
   machines: readonly MachineAddresses[],
   networks: readonly string[],
 ): MachineAddresses[] {
-  const reached = machines.filter(({ login }) => login !== undefined && !isLocal(login))
+  const reached = machines.filter(({ loginAddress }) => loginAddress !== undefined && !isLocal(loginAddress))
   const direct = reached.filter(machine => loginCidr(machine) !== undefined)
   return machines.map(machine => {
     if (!reached.includes(machine) || direct.includes(machine)) return machine
-    const { cidrs, login } = machine
-    const outer = `${login}/${familyOf(login!) === 4 ? 32 : 128}`
+    const { cidrs, loginAddress } = machine
+    const outer = `${loginAddress}/${familyOf(loginAddress!) === 4 ? 32 : 128}`
     if (networks.length > 0) return { ...machine, cidrs: [...cidrs, outer] }
     const isOnSameNetwork = (other: MachineAddresses): boolean =>
       other.cidrs.some(
@@ -83,8 +83,8 @@ function withNatAddresses(
 export function chooseAddresses(given: readonly MachineAddresses[], networks: readonly string[]): string[] {
   const machines = withNatAddresses(given, networks)
   const usable = machines.map(machine => usableCidrs(machine, networks))
-  const named = machines.flatMap(({ name, login }, at) =>
-    isIP(name.replace(/.*@/, '')) === 0 ? [] : (loginCidr({ name, login, cidrs: usable[at]! }) ?? []),
+  const named = machines.flatMap(({ name, loginAddress }, at) =>
+    isIP(name.replace(/.*@/, '')) === 0 ? [] : (loginCidr({ name, loginAddress, cidrs: usable[at]! }) ?? []),
   )
   if (named.length === machines.length) return named.map(cidrAddress)
   // A host that is named twice has all its addresses twice.
@@ -93,7 +93,7 @@ export function chooseAddresses(given: readonly MachineAddresses[], networks: re
     const isInside = inNetworks([network])
     return hosts.filter(addresses => addresses.some(isInside)).length
   }
-  const logins = machines.flatMap(({ login }) => login ?? [])
+  const logins = machines.flatMap(({ loginAddress }) => loginAddress ?? [])
   const loginShare = (cidr: string): number => logins.filter(inNetworks([cidr])).length / (logins.length + 1)
   const rank = (cidr: string): number =>
     hostsIn(cidrAddress(cidr)) > 1 ? 0 : hostsIn(cidr) + loginShare(cidr)

@@ -23,7 +23,7 @@ describe("the machines' addresses", () => {
     chooseAddresses(
       machines.map((own, at) => ({
         name: names[at] ?? `m${at + 1}`,
-        login: logins[at],
+        loginAddress: logins[at],
         cidrs: `${LOCAL} ${own}`.trim().split(' '),
       })),
       networks,
@@ -94,8 +94,8 @@ describe("the machines' clocks", () => {
     checkClocks(
       leads.map(([least, most], at) => ({
         name: `m${at + 1}`,
-        leastMs: least * 1_000,
-        mostMs: most * 1_000,
+        minMs: least * 1_000,
+        maxMs: most * 1_000,
       })),
     )
 

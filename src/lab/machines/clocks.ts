@@ -7,16 +7,16 @@ const SKEW_MAX_MS = 60_000
 /** Bounds of the time by which a machine's clock is ahead of the launcher's, in ms. */
 export interface ClockOffset {
   readonly name: string
-  readonly leastMs: number
-  readonly mostMs: number
+  readonly minMs: number
+  readonly maxMs: number
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` if two clocks certainly differ too much, the launcher's included */
 export function checkClocks(machines: readonly ClockOffset[]): void {
-  const all = [...machines, { name: 'this machine', leastMs: 0, mostMs: 0 }]
-  const ahead = all.reduce((a, b) => (b.leastMs > a.leastMs ? b : a))
-  const slowest = all.reduce((a, b) => (b.mostMs < a.mostMs ? b : a))
-  const skewMs = ahead.leastMs - slowest.mostMs
+  const all = [...machines, { name: 'this machine', minMs: 0, maxMs: 0 }]
+  const ahead = all.reduce((a, b) => (b.minMs > a.minMs ? b : a))
+  const slowest = all.reduce((a, b) => (b.maxMs < a.maxMs ? b : a))
+  const skewMs = ahead.minMs - slowest.maxMs
   if (skewMs > SKEW_MAX_MS)
     throw new StackError(
       'ERR_BAD_CONFIG',

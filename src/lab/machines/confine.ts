@@ -29,7 +29,7 @@ export const PARENT_FD = 4
 /** @returns the exit code of the confined agent */
 export async function runConfined(program: string, settings: AgentSettings): Promise<number> {
   const apart: EnterAction[] =
-    accessForMachine().way === 'direct' ? [['mounts'], ['network']] : newUserNamespace()
+    accessForMachine().mode === 'direct' ? [['mounts'], ['network']] : newUserNamespace()
   const [helper, ...words] = enterArgv(...apart, ['processes'], ['scratch', MEMORY_DIRECTORY])
   const { fd, port } = openTunnelSocket(loadShim(), settings.port)
   const addresses = Object.values(networkInterfaces()).flatMap(

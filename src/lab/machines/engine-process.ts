@@ -17,7 +17,7 @@ interface EngineProcessOptions {
   /** Records the process, so that it is ended with the lab. */
   readonly journal: LabJournal
   /** Receives each line of its standard error. */
-  readonly say: (text: string) => void
+  readonly onStderr: (text: string) => void
 }
 
 export class EngineProcess {
@@ -26,13 +26,13 @@ export class EngineProcess {
   readonly ended: Promise<string>
   private readonly tail: string[] = []
 
-  constructor([program = '', ...args]: CommandWords, { env, journal, say }: EngineProcessOptions) {
+  constructor([program = '', ...args]: CommandWords, { env, journal, onStderr }: EngineProcessOptions) {
     const child = spawn(program, args, { env })
     this.child = child
     child.stdin.on('error', () => {})
     const record = child.pid === undefined ? null : recordOf(child.pid)
     if (record !== null) journal.write({ kind: 'pid', node: `(${program})`, ...record })
-    const errorsRead = this.readErrors(say)
+    const errorsRead = this.readErrors(onStderr)
     this.ended = new Promise(resolve => {
       child.on('error', ({ code }: NodeJS.ErrnoException) =>
         resolve(

@@ -36,7 +36,7 @@ export interface EngineTools {
   /** Aborted when the lab ends. */
   readonly signal: AbortSignal
   /** Prints a line of progress. */
-  say(text: string): void
+  report(text: string): void
   /**
    * Runs a command to its end.
    * @returns its standard output

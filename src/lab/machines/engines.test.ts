@@ -19,7 +19,7 @@ async function acquire(on: string, given: Partial<EngineRequest>, env: NodeJS.Pr
   const tools: EngineTools = {
     id: 'ab',
     signal: new AbortController().signal,
-    say: () => {},
+    report: () => {},
     run: async () => 'c1\nc2\nc3\n',
     releaseWith: command => void calls.releases.push(command),
     hold: async command => {
@@ -196,7 +196,7 @@ describe('kubernetes', () => {
     const tools = {
       id: 'ab',
       run,
-      say: (text: string) => void said.push(text),
+      report: (text: string) => void said.push(text),
       releaseWith: (command: CommandWords) => void calls.push(`at the end: ${command.slice(0, 5).join(' ')}`),
     } as EngineTools
     const request = { lab: 'big', hosts: [], count: 2, image: 'lab:1', options: ['-nlabs'], podPatch }

@@ -150,7 +150,7 @@ async function untilRunning(
       )
     }
     for (const line of lines) {
-      if (!reported.has(line)) tools.say(line)
+      if (!reported.has(line)) tools.report(line)
       reported.add(line)
     }
   }

@@ -50,7 +50,7 @@ const [LOGS_MS, LAST_LOGS_MS] = [1_000, 2_000]
 interface GreetedMachine extends AgentGreeting {
   readonly name: string
   /** The address at which the engine has reached it. */
-  readonly login: string | undefined
+  readonly loginAddress: string | undefined
 }
 
 export class Launcher {
@@ -144,7 +144,7 @@ export class Launcher {
         const agent = new RemoteAgent(name, login, report, this.agents)
         this.agents.push(agent)
         const greeting = agent.connect(silenceMs, error => this.lifetime.abort(error))
-        greeted[at] = { ...(await this.waitFor(`${name} to answer`, greeting)), name, login: address }
+        greeted[at] = { ...(await this.waitFor(`${name} to answer`, greeting)), name, loginAddress: address }
       }
     }
     await Promise.all(Array.from({ length: CONCURRENT_LOGINS_MAX }, logIn))
@@ -153,7 +153,11 @@ export class Launcher {
 
   /** Reports the choice before it is tested, so that a user whose tunnels fail has seen it. */
   private chooseGrants(machines: readonly GreetedMachine[]): MachineGrant[] {
-    const candidates = machines.map(({ name, addresses, login }) => ({ name, cidrs: addresses, login }))
+    const candidates = machines.map(({ name, addresses, loginAddress }) => ({
+      name,
+      cidrs: addresses,
+      loginAddress,
+    }))
     const addresses = chooseAddresses(candidates, this.plan.networks)
     return machines.map(({ name, port, cpus }, at) => {
       this.report(
@@ -166,7 +170,7 @@ export class Launcher {
   private async measureClock(agent: RemoteAgent): Promise<ClockOffset> {
     const beforeMs = Date.now()
     const thereMs = await agent.step('clock', null)
-    return { name: agent.name, leastMs: thereMs - Date.now(), mostMs: thereMs - beforeMs }
+    return { name: agent.name, minMs: thereMs - Date.now(), maxMs: thereMs - beforeMs }
   }
 
   /** Makes the links on all machines, and probes the tunnels between them. */
@@ -216,14 +220,14 @@ export class Launcher {
 
   private start(command: CommandWords, env?: NodeJS.ProcessEnv, report = this.report): EngineProcess {
     this.lifetime.signal.throwIfAborted()
-    return new EngineProcess(command, { env, say: report, journal: this.journal })
+    return new EngineProcess(command, { env, onStderr: report, journal: this.journal })
   }
 
   private tools(id: string): EngineTools {
     return {
       id,
       signal: this.lifetime.signal,
-      say: this.report,
+      report: this.report,
       releaseWith: command => addRelease(this.directory, command),
       run: async (command, { input = '', env } = {}) => {
         const { child, ended } = this.start(command, env)

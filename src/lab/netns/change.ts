@@ -52,7 +52,7 @@ export interface ChangePlan {
   readonly summary: JournalSummary
   readonly difference: KernelDiff
   /** Nodes that the change removes. */
-  readonly gone: readonly string[]
+  readonly removed: readonly string[]
   /** Nodes to be started, or started again. */
   readonly starting: readonly LabNode[]
   /** Stacks that keep running. */
@@ -80,7 +80,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
     isRunning(node) &&
     !sharesProcess(lab.features, topology, node, configOf({ ...lab.context, topology }, node))
   const keepsRunning = (node: LabNode): boolean => {
-    if (!difference.stay.has(namespaceKey(node.name))) return false
+    if (!difference.retained.has(namespaceKey(node.name))) return false
     if (node.kind === 'linux') return true
     if (mustMove(node)) return false
     return (
@@ -98,7 +98,7 @@ export function planChange(lab: RunningLab, topology: Topology): ChangePlan {
   return {
     summary,
     difference,
-    gone: [...known],
+    removed: [...known],
     starting: nodes.filter(node => !keepsRunning(node)),
     running: nodes.filter(node => node.kind !== 'linux' && keepsRunning(node) && isRunning(node)),
   }
@@ -115,14 +115,14 @@ export async function changeLab(
   const { shim, signal, state } = options
   const report = options.say ?? (() => {})
   for (const line of changeLines(nodeChanges(lab, plan))) report(line)
-  await removeContainers(lab.directory, [...plan.gone, ...plan.starting.map(({ name }) => name)], report)
+  await removeContainers(lab.directory, [...plan.removed, ...plan.starting.map(({ name }) => name)], report)
   await stopRouter(lab.directory)
   const routed = withCurrentOutage(topology, lab.directory)
-  await endTrafficOf(lab, plan.gone)
+  await endTrafficOf(lab, plan.removed)
   await endNodes(lab, plan)
   await removeObsolete(lab, plan, journal, signal)
   const stays = ({ name }: LabNode): boolean =>
-    plan.difference.stay.has(`namespace ${namespaceName(lab.name, name)}`)
+    plan.difference.retained.has(`namespace ${namespaceName(lab.name, name)}`)
   await changeImpairments(lab, topology, plan, report)
   lab.directory.writeTopology(topology)
   await makeKernelObjects(lab.site, journal, plan.difference.missing, options)
@@ -156,10 +156,13 @@ export interface NodeChanges {
   readonly added: readonly string[]
 }
 
-export function nodeChanges({ name: lab }: RunningLab, { gone, starting, summary }: ChangePlan): NodeChanges {
+export function nodeChanges(
+  { name: lab }: RunningLab,
+  { removed, starting, summary }: ChangePlan,
+): NodeChanges {
   const existed = (name: string): boolean => summary.pieces.has(`namespace ${namespaceName(lab, name)}`)
   const names = starting.map(({ name }) => name)
-  return { ending: gone, restarting: names.filter(existed), added: names.filter(name => !existed(name)) }
+  return { ending: removed, restarting: names.filter(existed), added: names.filter(name => !existed(name)) }
 }
 
 export function changeLines({ ending, restarting, added }: NodeChanges): string[] {
@@ -171,7 +174,7 @@ export function changeLines({ ending, restarting, added }: NodeChanges): string[
 
 /** Ends the nodes that are removed or restarted, and all other processes in removed namespaces. */
 async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
-  const { difference, gone, starting, summary } = plan
+  const { difference, removed, starting, summary } = plan
   const stop = (name: string): Promise<void> | undefined => {
     const as = summary.started.get(name)
     return lifecycleControl(lab, name)?.stop(
@@ -181,12 +184,12 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
   // A command killed while starting a node may not have recorded its process.
   const unknown = starting.filter(({ name }) => incarnationOf(summary, name) === null)
   const emptied = ownNamespaces(lab.site, [
-    ...difference.gone.flatMap(kernelObject =>
+    ...difference.removed.flatMap(kernelObject =>
       kernelObject.kind === 'namespace' ? [kernelObject.name] : [],
     ),
     ...unknown.map(({ name }) => namespaceName(lab.name, name)),
   ])
-  const ending = [...gone, ...starting.map(({ name }) => name)]
+  const ending = [...removed, ...starting.map(({ name }) => name)]
   await saveVerdicts(lab, ending)
   await Promise.all(ending.map(stop))
   // A stack that starts again is not paused, and neither are its programs.
@@ -199,14 +202,14 @@ async function endNodes(lab: RunningLab, plan: ChangePlan): Promise<void> {
       forgetCommands(lab.directory, name)
     }
   for (const { name } of lab.topology.nodes)
-    if (ending.includes(name) && !difference.stay.has(`namespace ${namespaceName(lab.name, name)}`))
+    if (ending.includes(name) && !difference.retained.has(`namespace ${namespaceName(lab.name, name)}`))
       markProgramsKilled(lab.directory, name)
   await endProcesses(() => processesInside(emptied))
 }
 
 async function removeObsolete(
   { directory, site }: RunningLab,
-  { difference, gone, summary }: ChangePlan,
+  { difference, removed, summary }: ChangePlan,
   journal: LabJournal,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -215,7 +218,7 @@ async function removeObsolete(
   const incomplete = summary.namespaces
     .filter(name => !complete.has(`namespace ${name}`))
     .map((name): KernelObject => ({ kind: 'namespace', name, congestion: null, addresses: [], exec: [] }))
-  for (const kernelObject of [...difference.gone, ...incomplete]) {
+  for (const kernelObject of [...difference.removed, ...incomplete]) {
     await yieldToLoop(signal)
     removeKernelObject(site, kernelObject)
     if (kernelObject.kind === 'namespace')
@@ -228,7 +231,7 @@ async function removeObsolete(
         if ([...summary.faults.keys()].some(key => `${key} `.startsWith(`${faultKey} `)))
           journal.write({ kind: 'fault', what: faultKey, value: undefined })
   }
-  for (const node of gone) {
+  for (const node of removed) {
     directory.removeNode(node)
     journal.write({ kind: 'left', node })
   }
@@ -243,7 +246,7 @@ async function changeImpairments(
 ): Promise<void> {
   for (const link of topology.links) {
     const { name, kind } = link
-    if (!difference.stay.has(`${kind === 'pair' ? 'pair' : 'bridge'} ${name}`)) continue
+    if (!difference.retained.has(`${kind === 'pair' ? 'pair' : 'bridge'} ${name}`)) continue
     const before = lab.topology.links.find(one => one.name === name)
     if (before === undefined || isDeepStrictEqual(impairSteps(before), impairSteps(link))) continue
     await impairStacks(lab, link)

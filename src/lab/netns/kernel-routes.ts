@@ -99,14 +99,14 @@ class HostTable {
     const { control, deleted } = this
     if (this.plan.length === 0 && !renewsAll) return
     const listed = control.routes()
-    const { wanted, missing, surplus } = this.compare([...deleted.byFile, ...deleted.byHand], listed)
+    const { desired, missing, surplus } = this.compare([...deleted.byFile, ...deleted.byHand], listed)
     // A route that was added while the host was stopped has got this flag.
     const flagged = listed.filter(({ isOfLab, isOnLink }) => isOfLab && isOnLink)
     const wrong = new Set([...missing, ...surplus, ...flagged].map(routeSlot))
     // A route is replaced as a whole, in the plan's order: no packet finds a gap, and flows get their old paths back.
-    const routes = joinHops(wanted.filter(route => renewsAll || wrong.has(routeSlot(route))))
+    const routes = joinHops(desired.filter(route => renewsAll || wrong.has(routeSlot(route))))
     forEachBestEffort(routes, route => control.addRoute(route, { replace: true }))
-    const wantedSlots = new Set(wanted.map(routeSlot))
+    const wantedSlots = new Set(desired.map(routeSlot))
     const obsolete = joinHops(surplus.filter(route => !wantedSlots.has(routeSlot(route))))
     forEachBestEffort(obsolete, route => removeOwn(control, route))
   }

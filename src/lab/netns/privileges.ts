@@ -26,7 +26,7 @@ const INSIDE_VARIABLE = 'PUTNEXT_USER_NAMESPACE'
 
 interface Access {
   /** This process may make namespaces and devices itself, or only inside a user namespace of its own. */
-  readonly way: 'direct' | 'user-namespace'
+  readonly mode: 'direct' | 'user-namespace'
 }
 
 /** The calls that every lab makes. Its commands enter network namespaces, and return to their own. */
@@ -62,10 +62,10 @@ export function findAccess(action: string, ...more: readonly EnterAction[]): Acc
     })
   requireOwnProc()
   const direct = tryActions(...LAB_ACTIONS, ...more)
-  if (direct === null && (isInside() || mayNameNamespaces())) return { way: 'direct' }
+  if (direct === null && (isInside() || mayNameNamespaces())) return { mode: 'direct' }
   const mayHelp = direct === null || (!isInside() && [ERRNO.EPERM, ERRNO.EACCES].includes(direct.errno))
   const failure = mayHelp ? tryActions(['user'], ...LAB_ACTIONS, ...more) : direct
-  if (failure === null) return { way: 'user-namespace' }
+  if (failure === null) return { mode: 'user-namespace' }
   throw explainNamespaceFailure(action, failure, 'lab')
 }
 
@@ -84,7 +84,7 @@ export function accessFor(topology: Topology): Access {
     const access = findAccess(action)
     // In a user namespace, the uplink is a gateway by default.
     const isDefault = uplink !== undefined && uplinkVia === undefined
-    return isDefault && access.way === 'user-namespace' ? findAccess(action, ['tun']) : access
+    return isDefault && access.mode === 'user-namespace' ? findAccess(action, ['tun']) : access
   } catch (error) {
     const mayRunInProcess = process.platform !== 'win32'
     if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION' || !mayRunInProcess) throw error
@@ -96,7 +96,7 @@ export function accessFor(topology: Topology): Access {
 
 /** True if this process cannot start the lab outside a new user namespace. @throws as {@link accessFor} */
 export const needsUserNamespace = (topology: Topology): boolean =>
-  topology.mode === 'netns' && accessFor(topology).way === 'user-namespace'
+  topology.mode === 'netns' && accessFor(topology).mode === 'user-namespace'
 
 export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
   return env[INSIDE_VARIABLE] === '1'

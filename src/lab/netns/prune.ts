@@ -56,7 +56,7 @@ export interface PruneOptions {
   /** Also remove healthy labs. */
   readonly all?: boolean
   /** Receives messages about long waits. */
-  readonly say?: (text: string) => void
+  readonly report?: (text: string) => void
 }
 
 /** Removes the leftovers of dead and partly created labs. If one lab cannot be removed, the others still are. */
@@ -74,7 +74,7 @@ export async function pruneLabs(features: Features, options: PruneOptions): Prom
     try {
       if (!spare)
         removal = await removeLab(features, directory, options.shim, text =>
-          callGuarded(() => options.say?.(text)),
+          callGuarded(() => options.report?.(text)),
         )
     } catch (cause) {
       error = (cause as Error).message

@@ -115,14 +115,14 @@ function rebuildReason(before: Topology, after: Topology, { difference }: Change
   const driverLinks = ({ links }: Topology): unknown => links.filter(link => !hasCable(link))
   if (!isDeepStrictEqual(driverLinks(before), driverLinks(after))) return 'a link with a "driver" differs'
   const { name, uplink } = after
-  if (uplink !== undefined && !difference.stay.has(`namespace ${namespaceName(name, uplink)}`))
+  if (uplink !== undefined && !difference.retained.has(`namespace ${namespaceName(name, uplink)}`))
     return `${uplink} is the lab's uplink, and has changed`
   return null
 }
 
 /** Refuses the change if a node that keeps running is paused, since it could not be notified of its new neighbours. */
-function refusePaused(lab: RunningLab, { summary, running, gone, starting }: ChangePlan): void {
-  for (const name of [...gone, ...starting.map(({ name }) => name)]) lifecycleControl(lab, name)?.check()
+function refusePaused(lab: RunningLab, { summary, running, removed, starting }: ChangePlan): void {
+  for (const name of [...removed, ...starting.map(({ name }) => name)]) lifecycleControl(lab, name)?.check()
   const paused = running.find(({ name }) => incarnationState(summary, name) === 'paused')
   if (paused === undefined) return
   throw new StackError('ERR_BUSY', `the node ${paused.name} is paused, and cannot receive the changes`, {

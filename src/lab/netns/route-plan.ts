@@ -58,7 +58,7 @@ export function joinHops(entries: readonly KernelRoute[]): KernelRoute[] {
 
 export interface RouteComparison {
   /** The planned hops whose place no user's route has taken. */
-  readonly wanted: readonly KernelRoute[]
+  readonly desired: readonly KernelRoute[]
   /** Those of them that the kernel lacks. */
   readonly missing: readonly KernelRoute[]
   /** The planned hops that have given way to a user's route. */
@@ -82,10 +82,10 @@ export function compareRoutes(
   const ofUser = new Set(main.filter(({ isOfLab }) => !isOfLab).map(routeSlot))
   const usable = plan.filter(isUsable)
   const [planned, present] = [new Set(usable.map(hopKey)), new Set(installed.map(hopKey))]
-  const wanted = usable.filter(route => !ofUser.has(routeSlot(route)))
+  const desired = usable.filter(route => !ofUser.has(routeSlot(route)))
   return {
-    wanted,
-    missing: wanted.filter(route => !present.has(hopKey(route))),
+    desired,
+    missing: desired.filter(route => !present.has(hopKey(route))),
     displaced: usable.filter(route => ofUser.has(routeSlot(route)) && !present.has(hopKey(route))),
     surplus: installed.filter(route => !planned.has(hopKey(route))),
   }

@@ -66,7 +66,7 @@ export class RunningLab {
 
   get context(): LabProcessContext {
     const { site, directory, topology } = this
-    return { features: this.features, site, directory, topology, memories: this.summary().memories }
+    return { features: this.features, site, directory, topology, memoryIds: this.summary().memories }
   }
 
   /** The journal's current state. */

@@ -162,7 +162,7 @@ async function startInOrder(
     if (!hasCommands(node)) return description
     progress.begin(node.name, `the commands of ${node.name}`)
     const isRestart = existsSync(context.directory.hostFile(node.name, 'folder'))
-    await runPrograms({ context, node, signal, timeoutMs, isAgain: isRestart })
+    await runPrograms({ context, node, signal, timeoutMs, isRerun: isRestart })
     return description
   }
   const startKernelHost = async (node: LabNode, hasStarted: () => void): Promise<string> => {

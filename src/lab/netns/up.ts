@@ -73,7 +73,7 @@ function withShim(topology: Topology, options: Partial<UpOptions>): UpOptions {
     throw new StackError('ERR_NOT_SUPPORTED', `bringUp cannot start a lab in mode ${topology.mode}`, {
       hint: 'startLab starts a lab in any mode',
     })
-  if (accessFor(topology).way !== 'direct')
+  if (accessFor(topology).mode !== 'direct')
     throw new StackError('ERR_PERMISSION', 'bringUp needs the privileges of root', {
       hint: 'startLab and "putnext lab up" work without them',
     })
@@ -205,15 +205,15 @@ async function makeLab(
   if (inUserNamespace) startHolder(journal, mark)
   startTrimmer(directory, mark)
   const site = { shim: options.shim, directory: directory.namespaces(inUserNamespace), mark }
-  startSharedEarly({ features, site, directory, topology, memories: new Map() }, journal)
+  startSharedEarly({ features, site, directory, topology, memoryIds: new Map() }, journal)
   await makeKernelObjects(site, journal, kernelObjects, options)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
   setFlowHashes(site, topology, warn)
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
-  const { memories } = readSummary(directory.journal)
-  const context: LabProcessContext = { features, site, directory, topology, memories }
+  const { memories: memoryIds } = readSummary(directory.journal)
+  const context: LabProcessContext = { features, site, directory, topology, memoryIds }
   const lab = new RunningLab(features, topology.name, options.shim, options.state, true)
   await makeUplink(lab, warn)
   await updateCable(lab)

@@ -41,16 +41,16 @@ export interface NatEnds {
 }
 
 interface NatSubnets {
-  readonly given?: string | undefined
-  readonly taken: readonly string[]
+  readonly requested?: string | undefined
+  readonly used: readonly string[]
 }
 
-function chooseNatEnds(lab: string, { given, taken }: NatSubnets = { taken: [] }): NatEnds {
+function chooseNatEnds(lab: string, { requested, used }: NatSubnets = { used: [] }): NatEnds {
   const number = crc32c(new TextEncoder().encode(lab)) >>> 0
   const first = (number % SUBNETS) * 4
   const cidrIn = (subnet: string): string => `${addressIn(subnet, first & 255)}/30`
-  const choices = given ? [given] : [`10.75.${first >> 8}.0/24`, ...FALLBACK_SUBNETS]
-  const subnet = freeSubnet(choices.map(cidrIn), taken)
+  const choices = requested ? [requested] : [`10.75.${first >> 8}.0/24`, ...FALLBACK_SUBNETS]
+  const subnet = freeSubnet(choices.map(cidrIn), used)
   return {
     table: `putnext-${lab}`,
     device: `pn${number.toString(16)}`,

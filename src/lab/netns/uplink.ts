@@ -90,10 +90,10 @@ async function makeCheckedNat(
   namespace: string,
   warn: (text: string) => void,
 ): Promise<void> {
-  const taken = takenPrefixes(topology)
-  const ends = makeNat(site, directory, namespace, { given: topology.uplinkSubnet, taken })
+  const used = takenPrefixes(topology)
+  const ends = makeNat(site, directory, namespace, { requested: topology.uplinkSubnet, used })
   const { blockedByFirewall } = await import('./uplink-firewall.ts')
-  const blocked = await blockedByFirewall(site.shim, namespace, ends, taken)
+  const blocked = await blockedByFirewall(site.shim, namespace, ends, used)
   if (blocked !== null)
     warn(
       `this machine's firewall does not forward ${blocked}, so the uplink will not work: ` +

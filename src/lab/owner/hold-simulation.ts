@@ -70,9 +70,9 @@ class HeldSimulation extends LabInOneProcess {
 export function holdSimulation(features: Features, topology: Topology, { use }: HoldSteps): Promise<Verdict> {
   return withSite(topology, { say: NOOP }, async site => {
     const simulation = await Simulation.start(features, topology, {
-      say: NOOP,
+      log: NOOP,
       sockets: site.sockets,
-      isHeld: true,
+      isPaused: true,
     })
     await site.up(simulation)
     const lab = new HeldSimulation(topology, simulation)

@@ -123,9 +123,9 @@ export async function attachToLab<Names extends string = string>(
  */
 export async function whyNoLab(): Promise<string | null> {
   try {
-    const { way } = findAccess('start a lab in namespaces', ['tun'])
+    const { mode } = findAccess('start a lab in namespaces', ['tun'])
     loadShim()
-    requireRedirects(way)
+    requireRedirects(mode)
     new LabDirectory(randomName()).prepare()
     return null
   } catch (error) {

@@ -36,7 +36,7 @@ export class PlayClock {
   }
 
   /** Resolves at a time, or as soon as the signal is aborted. */
-  async reach(us: number, signal: AbortSignal): Promise<void> {
+  async sleepUntil(us: number, signal: AbortSignal): Promise<void> {
     if (signal.aborted || this.nowUs() >= us) return
     await alarmOrAbort(ring => this.at(us, ring), signal)
   }

@@ -116,7 +116,7 @@ export async function playEvents(
   const sleepUntil = async (ms: number): Promise<boolean> => {
     const isRunning = (): boolean => !signal.aborted && lab.running?.summary().id === id
     while (isRunning() && clock.nowMs() < ms)
-      await clock.reach(Math.ceil(1_000 * Math.min(ms, clock.nowMs() + CHECK_MS)), signal)
+      await clock.sleepUntil(Math.ceil(1_000 * Math.min(ms, clock.nowMs() + CHECK_MS)), signal)
     return isRunning()
   }
   const workloads = new Workloads({
@@ -124,7 +124,7 @@ export async function playEvents(
     topology,
     running: lab.running,
     clock,
-    note: one => deviations.note(one),
+    noteDeviation: one => deviations.note(one),
     noteStall: stalls.note,
     signal,
   })
@@ -147,7 +147,7 @@ export async function playEvents(
   const onPrepared = (): Promise<void> => stalls.start(due)
   const reports = await playSequentially(due, workloads, {
     clock,
-    reach: sleepUntil,
+    sleepUntil,
     prepared: onPrepared,
     begin,
     play,
@@ -185,7 +185,7 @@ const removedVerdict = (): Partial<Verdict> => ({
 interface PlaySteps {
   readonly clock: PlayClock
   /** Waits for a time, in ms. @returns false if the play is over */
-  reach(ms: number): Promise<boolean>
+  sleepUntil(ms: number): Promise<boolean>
   /** Called when the nodes are ready, before the clock starts. */
   prepared(): Promise<void>
   /** Called at 0 s, before the first event. */
@@ -202,14 +202,14 @@ async function playSequentially(
   const sorted = (): LabEvent[] => due.sort((a, b) => a.atMs - b.atMs)
   await workloads.start(sorted(), steps.prepared)
   await workloads.openAhead(due)
-  if (await steps.reach(0)) await steps.begin()
+  if (await steps.sleepUntil(0)) await steps.begin()
   while (sorted().length > 0) {
     const opensAtMs = await workloads.openAhead(due)
     const { atMs } = due[0]!
-    if (!(await steps.reach(Math.min(opensAtMs, atMs)))) break
+    if (!(await steps.sleepUntil(Math.min(opensAtMs, atMs)))) break
     if (atMs < opensAtMs) await steps.play(due.shift()!)
   }
-  if (workloads.isPinging) await steps.reach(steps.clock.nowMs() + PING_LINGER_MS)
+  if (workloads.isPinging) await steps.sleepUntil(steps.clock.nowMs() + PING_LINGER_MS)
   return await workloads.end()
 }
 

@@ -40,7 +40,7 @@ export interface FlowPlayContext {
   /** Null for a lab in this process. */
   readonly running: RunningLab | null
   readonly clock: PlayClock
-  readonly note: NoteDeviation
+  readonly noteDeviation: NoteDeviation
   readonly noteStall?: NoteStall
   readonly signal: AbortSignal
 }
@@ -56,9 +56,9 @@ export class PlayedFlows {
   private readonly portsFreeMs = new Map<string, number>()
 
   constructor(context: FlowPlayContext, flowNames: FlowNames, links: RemoteLinkMeters) {
-    const { topology, running, clock, note, signal } = context
+    const { topology, running, clock, noteDeviation, signal } = context
     this.context = context
-    this.nodes = new RealTimeNodes(topology, running, note, context.noteStall)
+    this.nodes = new RealTimeNodes(topology, running, noteDeviation, context.noteStall)
     this.iperf3 = new PlayedIperf(topology, running, this.closing.signal)
     setMaxListeners(0, this.closing.signal)
     this.played = new PlayedWorkloads({
@@ -66,7 +66,7 @@ export class PlayedFlows {
       ...{ topology, flowNames, signal: this.closing.signal },
       period: links.period,
       readLinks: () => links.peek(),
-      note,
+      noteDeviation,
       leadUs: 1_000 * OPENING_MS,
       node: name => {
         const node = this.nodes.node(name, clock.zeroUs)
@@ -130,7 +130,7 @@ export class PlayedFlows {
     else if (!usesIperf3(event, topology)) void this.played.iperf(event, beginUs)
     else
       void this.played.iperf(event, beginUs, async (port, isOwn, name) => {
-        await clock.reach(beginUs, this.closing.signal)
+        await clock.sleepUntil(beginUs, this.closing.signal)
         const figures = await this.iperf3.measure(event, port, isOwn, name)
         this.checkBuffers(event, figures)
         return figures
@@ -150,14 +150,14 @@ export class PlayedFlows {
   }
 
   private checkBuffers(event: LabEvent, figures: IperfFigures): void {
-    const { topology, note } = this.context
+    const { topology, noteDeviation } = this.context
     const [[from = '', to = ''], plan] = [event.targets, this.planOf(event)]
     const buffers = {
       send: this.iperf3.bufferMax(from, 'send'),
       receive: this.iperf3.bufferMax(to, 'receive'),
     }
     noteDefaults(
-      note,
+      noteDeviation,
       eventText(event),
       limitedOnAverage({ from, to, buffers }, figures, plan, topology),
       plan,
@@ -199,6 +199,6 @@ export class PlayedFlows {
   }
 
   private report(location: string, lateness: ReturnType<typeof lateFlows>): void {
-    if (lateness !== null) this.context.note({ ...lateness, place: location })
+    if (lateness !== null) this.context.noteDeviation({ ...lateness, place: location })
   }
 }

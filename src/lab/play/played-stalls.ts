@@ -45,10 +45,7 @@ export class PlayedStalls {
     const matters = running === null || events.some(event => !isWorkload(event) || event.atMs > 0)
     const location = running === null ? 'the process of the lab' : 'the process that plays the events'
     const isExcused = (ms: number): boolean => performance.now() - ms < this.excusedUntil
-    this.ownWatch = new StallWatch(
-      { place: location, deviations, isExcused, matters: () => matters },
-      this.sinceMs,
-    )
+    this.ownWatch = new StallWatch({ location, deviations, isExcused, matters: () => matters }, this.sinceMs)
   }
 
   /** Applies a fault. The time in which it starts a node, or waits for another process, is no stall. */

@@ -68,7 +68,7 @@ export class Workloads {
     this.topology = context.topology
     this.running = context.running
     this.clock = context.clock
-    this.links = new RemoteLinkMeters(context.topology, () => context.clock.nowUs(), context.note)
+    this.links = new RemoteLinkMeters(context.topology, () => context.clock.nowUs(), context.noteDeviation)
     this.flows = new PlayedFlows(context, this.names, this.links)
   }
 
@@ -178,15 +178,15 @@ export class Workloads {
       // The stack keeps the slower replies for the next call, so that few connections to it are open at a time.
       const waitMs = Math.min(timeoutMs, Math.max(1, CONCURRENT_PINGS_MAX * everyMs))
       const replies = await client!.echo({ name, sequence }, target, waitMs)
-      for (const reply of replies) tally.answer(reply.sequence, reply.milliseconds)
+      for (const reply of replies) tally.recordReply(reply.sequence, reply.milliseconds)
     }
     const echo = async (sequence: number): Promise<void> => {
       await ready
-      tally.ask(sequence, this.clock.nowMs())
+      tally.recordRequest(sequence, this.clock.nowMs())
       if (ofHost === null) return askStack(sequence, address)
-      const onLate = (ms: number): void => tally.answer(sequence, ms)
+      const onLate = (ms: number): void => tally.recordReply(sequence, ms)
       const result = await ofHost({ address, sequence, bytes: 56, timeoutMs, onLate, signal })
-      if (result.kind === 'reply') tally.answer(sequence, result.milliseconds)
+      if (result.kind === 'reply') tally.recordReply(sequence, result.milliseconds)
       else if (result.kind === 'error') tally.recordFailure(sequence)
     }
     const send = async (): Promise<void> => {

@@ -48,7 +48,7 @@ export interface SimStage {
   readonly flowNames: FlowNames
   /** Source of chance for faults. */
   readonly random: Random
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
   /** Kills a node. @returns the contents of its disk */
   filesOfKilled(name: string): Promise<StoredFiles>
 }
@@ -115,7 +115,7 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   }
 
   /** Prints a line with the time. */
-  protected readonly say = (text: string): void => this.stage.say(timed(this.world, text))
+  protected readonly log = (text: string): void => this.stage.log(timed(this.world, text))
 
   protected addressOf(name: string): string {
     return cidrAddress(nodeOf(this.stage.topology, name).addresses[0]!)
@@ -142,7 +142,7 @@ export function markProgram(lab: RunningNodes, node: string, text: string, key?:
 }
 
 export interface SimProgram {
-  readonly isOver: boolean
+  readonly isFinished: boolean
   live(node: NodeHost): Promise<void>
 }
 
@@ -151,12 +151,12 @@ export async function runSimProgram(
   { world, lab, from }: SimProgramContext,
   program: SimProgram,
 ): Promise<void> {
-  while (!program.isOver) {
+  while (!program.isFinished) {
     if (lab.names.includes(from)) {
       const node = lab.node(from)
       await Promise.race([program.live(node), runtimeEnd(node)])
     }
-    if (!program.isOver) await world.delay(POLL_MS)
+    if (!program.isFinished) await world.delay(POLL_MS)
   }
 }
 

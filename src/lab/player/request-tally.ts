@@ -23,12 +23,12 @@ export class RequestTally {
   }
 
   /** @param number - counts up from 1 */
-  ask(number: number, nowMs: number): void {
+  recordRequest(number: number, nowMs: number): void {
     this.open.set(number, nowMs)
     this.open.delete(number - OPEN_MAX)
   }
 
-  answer(number: number, ms: number, isLate = ms > this.timeoutMs): void {
+  recordReply(number: number, ms: number, isLate = ms > this.timeoutMs): void {
     this.open.delete(number)
     this.newestAnswered = Math.max(this.newestAnswered, number)
     this.slowestMs = Math.max(this.slowestMs, ms)

@@ -39,7 +39,7 @@ export interface Requester {
    * @param onLate - takes the time of an answer that comes after the timeout, in ms
    * @returns `overdue` if that may still happen
    */
-  ask(
+  request(
     node: NodeHost,
     sequence: number,
     onLate: (ms: number) => void,

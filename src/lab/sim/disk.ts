@@ -34,7 +34,7 @@ export type DiskFault =
   /** The write lands at another position in its file, but is reported as successful. */
   | { readonly kind: 'misdirected'; readonly position: number }
   /** The machine loses power during the operation. */
-  | { readonly kind: 'power'; readonly onOff?: () => void }
+  | { readonly kind: 'power'; readonly onPowerOff?: () => void }
 
 export interface DiskSettings {
   /** Called before each operation, to choose its fault. */
@@ -173,7 +173,7 @@ class ProgramDisk implements Disk {
             if (!isSync) act(null)
           } catch {}
           this.disk.losePower()
-          return fault.onOff?.()
+          return fault.onPowerOff?.()
         }
         try {
           const result = act(fault)

@@ -31,7 +31,7 @@ it.each([
   const events = faults
     .split('; ')
     .map((what, at) => readEvent(FEATURES, `at ${10 * (at + 1)}ms`, what, topology))
-  const simulation = await startSimulation({ ...topology, events }, { say() {}, isSilent: true })
+  const simulation = await startSimulation({ ...topology, events }, { log() {}, isSilent: true })
   const { world } = simulation
   const times: number[] = []
   createSocket(world.node('b'), 'udp4', () => times.push(world.nowMs)).bind(7_000)

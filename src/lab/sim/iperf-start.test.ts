@@ -14,7 +14,7 @@ links: [{ endpoints: [a, b], impair: { delay: 25ms } }]`
 
 it.each(['udp', 'tcp'])('a reversed test over %s keeps its rate at both ends', async protocol => {
   const simulation = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-    say: () => {},
+    log: () => {},
   })
   const read = readParameters({ [protocol]: true, reverse: true, time: 1, len: 1_000, bandwidth: 1e6 })
   if (read.kind === 'refused') throw new Error(read.reason)

@@ -22,7 +22,7 @@ async function deviationsOf(events: readonly string[], seconds: number): Promise
   const text = `{version: 1, name: lab, nodes: {a: {}, r: {}, b: {}}, links: [a -- r, r -- b],
     events: [${events.map(event => `{${event}}`).join(', ')}]}`
   const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
-    say() {},
+    log() {},
     isSilent: true,
   })
   await simulation.runTo(1_000 * seconds)
@@ -44,7 +44,7 @@ it("prints a module's warning that is no deviation", async () => {
   const lab = parseLab('lab', '{version: 1, name: lab, nodes: {a: {}, b: {}}, links: [a -- b]}', {
     mode: 'sim',
   })
-  const simulation = await startSimulation(lab, { say: text => output.push(text) })
+  const simulation = await startSimulation(lab, { log: text => output.push(text) })
   simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
   await simulation.end()
   expect(output).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
@@ -53,7 +53,7 @@ it("prints a module's warning that is no deviation", async () => {
 it("reports the connections that a service's HTTP server has no room for", async () => {
   const text = "{version: 1, name: lab, nodes: {a: {}, b: {addresses: ['10.0.2.2/24']}}, links: [a -- b]}"
   const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
-    say() {},
+    log() {},
   })
   const [a, b] = [simulation.lab.node('a').runtime, simulation.lab.node('b').runtime]
   const server = new WebServer(b, { port: 80, service: null }, null, () => textReply(200, 'ok'))
@@ -74,7 +74,7 @@ it('reports each counter of a limit that the parts of a lab make, also after the
     links: [{endpoints: [a, b], impair: {rate: 1mbit}}],
     nodes: {a: {filter: 'table inet t {}'}, b: {}}}`
   const simulation = await startSimulation(parseLab('lab', text, { mode: 'sim' }), {
-    say() {},
+    log() {},
     isSilent: true,
   })
   await simulation.runTo(100)
@@ -99,7 +99,7 @@ it('reports each counter of a limit that the parts of a lab make, also after the
 
 async function deviationsOfLab(keys: string): Promise<string[]> {
   const lab = parseLab('lab', `{version: 1, name: lab, ${keys}}`, { mode: 'sim' })
-  const simulation = await startSimulation(lab, { say() {}, isSilent: true })
+  const simulation = await startSimulation(lab, { log() {}, isSilent: true })
   await simulation.runToEnd()
   return await endedDeviations(simulation)
 }

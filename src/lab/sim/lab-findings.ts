@@ -40,7 +40,7 @@ export class LabFindings {
   }
 
   private showNew(isLast = false): void {
-    for (const finding of this.deviations.news(this.verdict(), isLast)) this.watch.find(finding)
+    for (const finding of this.deviations.newFindings(this.verdict(), isLast)) this.watch.find(finding)
     for (const [key, line] of this.players.flatMap(player => player.findings?.() ?? []))
       this.showOnce(key, line)
   }

@@ -68,7 +68,7 @@ export class LabFlows extends Player<CoreStage> {
       flowNames: stage.flowNames,
       period: stage.links.period,
       readLinks: async () => linkReports(stage.topology, stage.links.period.peek()),
-      note: deviation => world.deviations.note(deviation),
+      noteDeviation: deviation => world.deviations.note(deviation),
       leadUs: 0,
       nowUs: this.nowUs,
       signal: this.closing.signal,
@@ -116,7 +116,7 @@ export class LabFlows extends Player<CoreStage> {
     void run.then(report => {
       const line = lineOf(report)
       this.ended.push([report, report.failed === CUT_SHORT ? { ...line, isCutShort: true } : line])
-      if (report.failed !== null) this.say(`${location}: ${report.failed}`)
+      if (report.failed !== null) this.log(`${location}: ${report.failed}`)
       if (report.isCapped)
         this.stage.world.deviations.note({
           kind: 'cap',

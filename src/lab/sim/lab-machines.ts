@@ -53,7 +53,7 @@ export class LabMachines extends Player<CoreStage> {
       error => `refuses ${file}: ${(error as Error).message.replaceAll(`${dirname(path)}/`, '')}`,
     )
     disk.isInstant = false
-    this.say(`${node.name} ${text}`)
+    this.log(`${node.name} ${text}`)
   }
 }
 

@@ -15,7 +15,7 @@ events:
   - at 0s: ping a b every=1ms
   - at 0s: ping a b every=1ms
 `
-  const simulation = await startSimulation(parseLab('far.yaml', text), { say() {} })
+  const simulation = await startSimulation(parseLab('far.yaml', text), { log() {} })
   await simulation.runTo(700)
   const [first] = (await simulation.end()).traffic
   expect(first!.answered).toBeGreaterThan(0)

@@ -27,7 +27,7 @@ const POLL_MS = 100
 const RETRIES = { count: 100, everyMs: 200, timeout: '10s' }
 
 const pinger = (address: string, timeoutMs: number): Requester => ({
-  async ask({ network }, sequence, onLate) {
+  async request({ network }, sequence, onLate) {
     try {
       const { kind } = await network.ping({ address, sequence, bytes: PING_BYTES, timeoutMs, onLate })
       return kind === 'reply' ? 'answered' : kind === 'timeout' ? 'overdue' : 'failed'
@@ -75,20 +75,20 @@ class Flow {
     this.requester = requester
   }
 
-  async ask(): Promise<void> {
+  async sendRequest(): Promise<void> {
     const { lab, world } = this.stage
     if (!lab.isRunning(this.from)) return
     const startMs = world.nowMs
     const number = ++this.sent
-    this.tally.ask(number, startMs)
-    const outcome = await this.requester.ask(lab.node(this.from), number, ms =>
-      this.tally.answer(number, ms, true),
+    this.tally.recordRequest(number, startMs)
+    const outcome = await this.requester.request(lab.node(this.from), number, ms =>
+      this.tally.recordReply(number, ms, true),
     )
     const isAnswered = outcome === 'answered'
     if (isAnswered !== this.wasAnswered) this.onChange?.(isAnswered)
     this.wasAnswered = isAnswered
     this.ended++
-    if (isAnswered) this.tally.answer(number, world.nowMs - startMs, false)
+    if (isAnswered) this.tally.recordReply(number, world.nowMs - startMs, false)
     else if (outcome === 'failed') this.tally.recordFailure(number)
   }
 
@@ -138,13 +138,13 @@ export class LabTraffic extends Player<CoreStage> implements LabRequests {
   /** Makes each node ping all its neighbours. @returns the pairs that got no reply */
   async findUnreachable(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => this.flow('ping', from, to))
-    await Promise.all(flows.map(flow => flow.ask()))
+    await Promise.all(flows.map(flow => flow.sendRequest()))
     const isSilent = ({ tally }: Flow): boolean => tally.times.count === tally.late
     const { count, everyMs, timeout } = RETRIES
     const missed = flows.filter(isSilent).map(({ from, to }) => this.flow('ping', from, to, { timeout }))
     const requests: Promise<void>[] = []
     for (let i = 0; i < count && missed.some(isSilent); i++) {
-      for (const flow of missed.filter(isSilent)) requests.push(flow.ask())
+      for (const flow of missed.filter(isSilent)) requests.push(flow.sendRequest())
       await this.world.delay(everyMs)
     }
     await Promise.all(requests)
@@ -187,7 +187,7 @@ export class LabTraffic extends Player<CoreStage> implements LabRequests {
     let count = 0
     const next = (): void => {
       if (this.ended || flow.isStopped) return
-      const request = flow.ask()
+      const request = flow.sendRequest()
       this.pending.add(request)
       void request.then(() => this.pending.delete(request))
       this.world.at(startMs + ++count * everyMs, next)

@@ -102,9 +102,9 @@ export async function simulateLab<Own = unknown>(
   topology: Topology,
   options: SimulationOptions = {},
 ): Promise<SimulationReport & Own> {
-  const { say = () => {}, pace, rules, seconds } = options
+  const { say: log = () => {}, pace, rules, seconds } = options
   const simulation = await Simulation.start(features, topology, {
-    say,
+    log,
     ...(rules && { rules }),
     ...(pace === undefined ? {} : { sockets: pace.site.sockets }),
   })
@@ -149,7 +149,7 @@ export interface SimulatedLabContext {
   readonly world?: World
   /** The subclass of which the lab is made, if a program gets it. @internal */
   readonly labClass?: Pick<typeof InprocLab, 'open'>
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
   readonly sockets?: LabSite['sockets']
   /** Called each time a node starts. */
   readonly onStarted?: (node: Node) => void
@@ -158,7 +158,7 @@ export interface SimulatedLabContext {
   /** If true, nodes send each other no requests unless the file says so. */
   readonly isSilent?: boolean
   /** If true, no event is played and no request is sent before {@link Simulation.release}. */
-  readonly isHeld?: boolean
+  readonly isPaused?: boolean
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch | undefined
   /** Decide which deviations fail the run. Default: those for a lab's measurement. */
@@ -174,7 +174,7 @@ export class Simulation implements LiveLab, CoreStage {
   /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
   pace: number | null = null
   private findings!: LabFindings
-  readonly say: (text: string) => void
+  readonly log: (text: string) => void
   readonly traffic: LabTraffic
   readonly links: LabLinks
   readonly flowNames = new FlowNames()
@@ -201,12 +201,12 @@ export class Simulation implements LiveLab, CoreStage {
     topology: Topology,
     options: SimulatedLabContext,
   ): Promise<Simulation> {
-    refuseIgnored(topology, topology.events !== undefined && !options.isHeld)
+    refuseIgnored(topology, topology.events !== undefined && !options.isPaused)
     const brought = await Promise.all(labHooks(features).map(feature => feature.players?.() ?? []))
     const simulation = new Simulation(features, topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)
-    if (options.isHeld) simulation.events.length = 0
+    if (options.isPaused) simulation.events.length = 0
     else if (!options.isSilent) simulation.beginTraffic()
     return simulation
   }
@@ -219,15 +219,15 @@ export class Simulation implements LiveLab, CoreStage {
   private constructor(
     features: Features,
     topology: Topology,
-    { world, say, mayPlay = () => true, rules }: SimulatedLabContext,
+    { world, log, mayPlay = () => true, rules }: SimulatedLabContext,
     players: readonly (new (stage: CoreStage) => Player)[],
   ) {
     this.features = features
     this.mayPlay = mayPlay
     this.rules = rules ?? { measures: 'virtual', expect: topology.expect }
-    this.say = say
+    this.log = log
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
-    this.world = world ?? loggingWorld(features, topology.seed, text => void (this.ending || say(text)))
+    this.world = world ?? loggingWorld(features, topology.seed, text => void (this.ending || log(text)))
     this.topology = { ...topology, nodes: topology.nodes.map(node => adaptForSimulation(features, node)) }
     this.addMachines()
     this.random = new Prng(~this.world.seed)
@@ -239,7 +239,7 @@ export class Simulation implements LiveLab, CoreStage {
   }
 
   private async startNodes(options: SimulatedLabContext): Promise<void> {
-    const { world, say, topology, players } = this
+    const { world, log, topology, players } = this
     const { sockets, onStarted, watch = new LabWatch(topology) } = options
     const context: InprocPlace = {
       start: async (config, onCreated, onIncarnation) => {
@@ -262,7 +262,7 @@ export class Simulation implements LiveLab, CoreStage {
       setPaused: (name, isPaused) => {
         world.machine(name).isPaused = isPaused
       },
-      playOf: action => this.playOf(action),
+      playerFor: action => this.playOf(action),
       after: (ms, callback) => world.at(world.nowMs + ms, callback),
       virtualMs: () => START_WALL_MS + world.nowMs,
       verdicts: world.verdicts,
@@ -270,7 +270,7 @@ export class Simulation implements LiveLab, CoreStage {
     watch.nowUs = () => Math.round(world.nowMs * 1_000)
     reserveArenas(topology.nodes.map(({ name }) => arenaBytes(topology, name)))
     this.lab = await (options.labClass ?? InprocLab).open(this.features, topology, {
-      say,
+      say: log,
       place: context,
       watch,
       ...(sockets && { sockets }),
@@ -344,7 +344,7 @@ export class Simulation implements LiveLab, CoreStage {
       await this.play(event).catch(error => {
         if (!(error instanceof StackError)) throw error
         this.world.deviations.note(unplayedEvent(eventText(event), error.message))
-        this.say(error.message)
+        this.log(error.message)
       })
     }
     await this.world.run(Math.max(0, ms - this.world.nowMs))
@@ -383,7 +383,7 @@ export class Simulation implements LiveLab, CoreStage {
       text: 'given up while a workload was still running',
       remedy: 'let the lab run longer (--seconds)',
     })
-    this.say(timed(this.world, 'a workload is still running, and the run waits no longer; see --seconds'))
+    this.log(timed(this.world, 'a workload is still running, and the run waits no longer; see --seconds'))
     return false
   }
 
@@ -408,7 +408,7 @@ export class Simulation implements LiveLab, CoreStage {
     await this.runCommands()
   }
 
-  /** Gives a lab that was started with `isHeld` its events, in place of the file's. Their times count from now. */
+  /** Gives a lab that was started with `isPaused` its events, in place of the file's. Their times count from now. */
   async release(events: readonly LabEvent[]): Promise<void> {
     const nowMs = Math.ceil(this.world.nowMs)
     const due = events.map(event => ({ ...event, atMs: nowMs + event.atMs }))
@@ -428,7 +428,7 @@ export class Simulation implements LiveLab, CoreStage {
     // A clock or disk event without options restores normal operation.
     const end =
       (action === 'clock' || action === 'disk') && values.length === 0 ? ['is healthy again'] : values
-    this.say(timed(this.world, [action, ...targets, ...end].join(' ')))
+    this.log(timed(this.world, [action, ...targets, ...end].join(' ')))
     if (action === 'flows') {
       const plan = planWorkload(event, this.topology)
       this.timeoutsEndMs = Math.max(this.timeoutsEndMs, event.atMs + workloadMs(plan) + plan.timeoutMs)

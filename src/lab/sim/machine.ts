@@ -205,7 +205,7 @@ export class VirtualMachine implements Machine {
   /** The disk's count when the holds began. */
   private deaths = 0
   /** Number of starts. The world's count would make a node's ports depend on the other nodes. */
-  private lives = 0
+  private incarnations = 0
 
   /** @internal */
   constructor(world: VirtualTime, seed: number) {
@@ -250,7 +250,7 @@ export class VirtualMachine implements Machine {
   beginLife(): Incarnation {
     return {
       number: this.world.nextIncarnation(),
-      identity: new Prng(Math.imul(++this.lives, SEED_STRIDE) ^ this.seed),
+      identity: new Prng(Math.imul(++this.incarnations, SEED_STRIDE) ^ this.seed),
       random: new Prng(this.seed),
       disk: this.disk.mount(),
     }

@@ -189,7 +189,7 @@ export class World<Made extends Node = Node> {
       config,
       directory: '.',
       // A lab opens and closes control ports there, which takes real time.
-      onLife: async node => {
+      onIncarnation: async node => {
         const detach = await machine.still(async () => onIncarnation?.(node))
         return detach && (() => machine.still(detach))
       },

@@ -28,7 +28,7 @@ const LIMITS = { limitMs: 86_400_000, realLimitMs: 30_000, limitTurns: 1_000_000
 
 /** Work that takes real time. Jobs run one at a time, so their effects and results have one order. */
 interface RealJob {
-  readonly what: string
+  readonly description: string
   readonly incarnation: ProgramIncarnation | undefined
   /** Starts the work, which passes the delivery of its result to `finish`. */
   begin: ((finish: (deliver: () => void) => void) => void) | null
@@ -124,7 +124,7 @@ export class Driver implements WorldDriver {
     incarnation.afterWorkTime(() =>
       this.jobs.splice(this.chooseJobIndex(incarnation, description), 0, {
         incarnation,
-        what: description,
+        description,
         begin,
       }),
     )
@@ -137,7 +137,7 @@ export class Driver implements WorldDriver {
     const indexes = [jobs.length]
     for (let i = jobs.length - 1; i >= 0 && indexes.length < POOL_THREADS; i--) {
       const job = jobs[i]!
-      if (job.begin === null || job.what === OUTSIDE_WORK) break
+      if (job.begin === null || job.description === OUTSIDE_WORK) break
       if (job.incarnation === incarnation) indexes.push(i)
     }
     // So the first seed already finds a sync that follows a write which is not awaited.
@@ -148,7 +148,7 @@ export class Driver implements WorldDriver {
   /** Moves the matching jobs of an incarnation behind all others, unless they have begun. */
   postpone(incarnation: ProgramIncarnation, pattern: RegExp): void {
     const isLate = (job: RealJob): boolean =>
-      job.incarnation === incarnation && job.begin !== null && pattern.test(job.what)
+      job.incarnation === incarnation && job.begin !== null && pattern.test(job.description)
     this.jobs.sort((a, b) => Number(isLate(a)) - Number(isLate(b)))
   }
 
@@ -164,7 +164,7 @@ export class Driver implements WorldDriver {
         result.then(settle, settle)
       }
       if (incarnation === undefined || description === OUTSIDE_WORK)
-        this.jobs.push({ incarnation, what: description, begin })
+        this.jobs.push({ incarnation, description, begin })
       else this.queue(incarnation, description, begin)
     })
   }
@@ -195,8 +195,8 @@ export class Driver implements WorldDriver {
     this.busy = undefined
     this.isForeignBusy = false
     // A graceful stop of a node takes virtual time, in which the other jobs go on.
-    const job = calls.until > 0 ? this.jobs.find(each => each.what !== OUTSIDE_WORK) : this.jobs[0]
-    if (job?.begin === null && job.what !== OUTSIDE_WORK) return this.advance(job, time)
+    const job = calls.until > 0 ? this.jobs.find(each => each.description !== OUTSIDE_WORK) : this.jobs[0]
+    if (job?.begin === null && job.description !== OUTSIDE_WORK) return this.advance(job, time)
     if (this.step(time)) return null
     if (busy !== undefined) {
       this.quiet = 0
@@ -240,7 +240,8 @@ export class Driver implements WorldDriver {
         job.deliver = deliver
         this.wake?.()
       })
-    if (job.deliver === undefined) return incarnation ? `${job.what} of ${incarnation.name}` : job.what
+    if (job.deliver === undefined)
+      return incarnation ? `${job.description} of ${incarnation.name}` : job.description
     this.jobs.splice(this.jobs.indexOf(job), 1)
     this.quiet = 0
     if (incarnation === undefined) job.deliver()

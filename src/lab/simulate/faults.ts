@@ -12,7 +12,10 @@ const FAULTS_MAX = 4_096
 type FaultPlan = v.InferOutput<typeof randomFaultsSchema>
 
 /** Faults of one link or one host never overlap, nor do partitions, so that each can be left out by itself. */
-function randomFaults({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): LabEvent[] {
+function randomFaults(
+  { stage: { topology, world }, randomFaults: drawn }: SeedRun,
+  plan: FaultPlan,
+): LabEvent[] {
   const { for: ms, every = ms / 10, kinds, hosts = topology.nodes.map(({ name }) => name) } = plan
   const random = new Prng(world.seed * FAULTS_MAX + drawn.length)
   const nodes = hosts.map(name => nodeOf(topology, name))
@@ -63,11 +66,11 @@ export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly 
   const origin = { by: 'random', place: callerLocation() } as const
   for (const kind of plan.kinds) run.effects.tallyOf(kind, origin)
   const played = faults.map(async fault => {
-    const number = run.drawn.push(fault)
+    const number = run.randomFaults.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
     const actual = await aimAtCrashPoint(run, fault, number)
-    run.drawn[number - 1] = actual
+    run.randomFaults[number - 1] = actual
     await run.play(actual, origin)
     await run.undoLater(actual)
   })

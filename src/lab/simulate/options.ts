@@ -204,7 +204,7 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
   readonly features: Features
   readonly hooks: LoaderHooks
   /** The file, line and column of the call of `simulate`. */
-  readonly place: string
+  readonly callSite: string
 }
 /**
  * The options of `sim.faults`, which injects random faults.

@@ -58,7 +58,7 @@ export class SeedRun {
   readonly driver: Driver
   readonly programs = new Map<string, HostProgram>()
   /** The random faults, also those that were left out. */
-  readonly drawn: LabEvent[] = []
+  readonly randomFaults: LabEvent[] = []
   readonly folder: string
   readonly body: ProgramIncarnation
   readonly calls = new TestCalls()
@@ -100,7 +100,7 @@ export class SeedRun {
       settings,
       await Simulation.start(settings.features, topology, {
         world,
-        say() {},
+        log() {},
         isSilent: true,
         onStarted: joinLan,
         rules: rulesOfTest(settings),
@@ -120,7 +120,7 @@ export class SeedRun {
     this.driver = driver
     this.workUs = Math.round((settings.workTime ?? 0) * 1_000)
     this.site = new Site(stage)
-    this.effects = new FaultEffects(this, settings.link, settings.place)
+    this.effects = new FaultEffects(this, settings.link, settings.callSite)
     this.body = this.newIncarnation('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
   }
@@ -160,13 +160,15 @@ export class SeedRun {
 
   /** Lists the effects of the run's faults so far, with those of the options for files. */
   faultEffects(): SimFaultEffect[] {
-    const { place, workTime } = this.settings
+    const { callSite, workTime } = this.settings
     const { effect } = this.disks
-    const option = { target: '', by: 'option', place } as const
+    const option = { target: '', by: 'option', place: callSite } as const
     return [
       ...(workTime ? [{ kind: 'workTime', ...option, times: 1, count: this.workCount }] : []),
       ...this.effects.list(),
-      ...(effect.count > 0 ? [{ kind: 'data-loss', target: '', by: 'call' as const, place, ...effect }] : []),
+      ...(effect.count > 0
+        ? [{ kind: 'data-loss', target: '', by: 'call' as const, place: callSite, ...effect }]
+        : []),
     ]
   }
 

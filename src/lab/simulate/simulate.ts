@@ -104,12 +104,12 @@ interface SimulatedTest extends SimulateSettings, Pick<CallingTest, 'id' | 'comm
 interface RunOutcome {
   readonly result: SeedResult
   readonly error: Error | undefined
-  readonly drawn: readonly LabEvent[]
+  readonly randomFaults: readonly LabEvent[]
   readonly lastLines: readonly string[]
   readonly recording: string
   readonly folder: string
   /** Undefined without the option `twice`. */
-  readonly course: RunRecord | undefined
+  readonly record: RunRecord | undefined
 }
 
 /** Runs of concurrent tests take turns: each must see the event loop come to rest. */
@@ -194,10 +194,21 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   signal.throwIfAborted()
   const recording = record ? storeRecording(test, run, recorder) : ''
   const lastLines = lastLinesOf(run)
-  return { result, error, drawn: run.drawn, lastLines, recording, folder: run.folder, course }
+  return {
+    result,
+    error,
+    randomFaults: run.randomFaults,
+    lastLines,
+    recording,
+    folder: run.folder,
+    record: course,
+  }
 }
 
-async function minimizeFaults(test: SimulatedTest, { drawn, error, result }: RunOutcome): Promise<string[]> {
+async function minimizeFaults(
+  test: SimulatedTest,
+  { randomFaults, error, result }: RunOutcome,
+): Promise<string[]> {
   let runs = 0
   const fails = async (faults: readonly number[]): Promise<boolean> => {
     runs++
@@ -205,11 +216,11 @@ async function minimizeFaults(test: SimulatedTest, { drawn, error, result }: Run
     return signatureOf(outcome.error) === signatureOf(error)
   }
   if (await fails([])) return ['It also fails without the random faults: add PUTNEXT_FAULTS=0.']
-  const played = drawn.flatMap(({ atMs }, i) => (atMs <= result.ms ? i + 1 : []))
+  const played = randomFaults.flatMap(({ atMs }, i) => (atMs <= result.ms ? i + 1 : []))
   const minimal = await shrink(played, fails, () => runs >= SHRINKING_RUNS_MAX)
   return [
-    `It still fails with ${minimal.length} of ${drawn.length} random faults: add PUTNEXT_FAULTS=${minimal}.`,
-    ...minimal.map(number => `  ${eventText(drawn[number - 1]!)}`),
+    `It still fails with ${minimal.length} of ${randomFaults.length} random faults: add PUTNEXT_FAULTS=${minimal}.`,
+    ...minimal.map(number => `  ${eventText(randomFaults[number - 1]!)}`),
   ]
 }
 
@@ -227,7 +238,8 @@ async function explainFailure(test: SimulatedTest, first: RunOutcome): Promise<E
     lines.push(
       `A second run of this seed differed (${difference}). TLS does that, and state that outlasts a run.`,
     )
-  if (isSame && first.drawn.length > 0 && !test.faults) lines.push(...(await minimizeFaults(test, first)))
+  if (isSame && first.randomFaults.length > 0 && !test.faults)
+    lines.push(...(await minimizeFaults(test, first)))
   test.signal.removeEventListener('abort', print)
   const report = [...lines, ...first.lastLines].filter(Boolean).join('\n')
   return Object.assign(withMessage(first.error!, `${first.error!.message.trimEnd()}\n\n${report}`), { seed })
@@ -236,13 +248,13 @@ async function explainFailure(test: SimulatedTest, first: RunOutcome): Promise<E
 /** Runs a passing seed again. The folders get the same paths, which programs may print or send. */
 async function checkRepeats(
   test: SimulatedTest,
-  { result: { seed }, folder, course }: RunOutcome,
+  { result: { seed }, folder, record }: RunOutcome,
 ): Promise<void> {
   const second = await runSerialized({ ...test, folder, record: false }, seed)
   const replayHint = `Again: ${replayCommand({ ...test, command: `PUTNEXT_TWICE=1 ${test.command}` }, seed)}`
   const difference = second.error
     ? `Only the second run failed: ${second.error.message}`
-    : describeDifference(course!, second.course!)
+    : describeDifference(record!, second.record!)
   if (difference === undefined) return
   const error = new Error(
     `two runs of seed ${seed} differ. ${replayHint}\n${difference}`,
@@ -305,7 +317,7 @@ async function runSeeds(test: SimulatedTest): Promise<SeedResult[]> {
     if (test.twice) await checkRepeats(test, outcome)
     results.push(outcome.result)
   }
-  if (hasSummary) console.error(formatSummary(results, test.place))
+  if (hasSummary) console.error(formatSummary(results, test.callSite))
   await reportUnmatched(test, results)
   return results
 }
@@ -315,7 +327,7 @@ export async function runPreparation(test: SimulatedTest): Promise<SeedResult[]>
   const plain = { ...test, faults: undefined, twice: false }
   const outcome = await runSerialized(plain, [test.seeds].flat()[0]!)
   if (outcome.error !== undefined) throw await explainFailure({ ...plain, isExplaining: true }, outcome)
-  if (test.summary) console.error(formatSummary([outcome.result], test.place))
+  if (test.summary) console.error(formatSummary([outcome.result], test.callSite))
   return [outcome.result]
 }
 
@@ -340,7 +352,7 @@ export function simulator(features: Features, encode: SimulatedTest['encode'], r
       ...parseOptions('simulate', simulateSchema, plain),
       features,
       hooks,
-      place: callerLocation(),
+      callSite: callerLocation(),
     }
     // Only a lab with a link checks the values of `link`.
     buildMesh(settings, { a: {}, b: {} })

@@ -13,7 +13,7 @@ import { isAlive, recordOf } from './marks.ts'
 
 export interface EnrolledProgram {
   /** True if a fault of the node has ended the program, or is ending it. */
-  wasHit(): boolean
+  wasKilledByFault(): boolean
   /** Call it at the program's exit. @returns the same */
   leave(): boolean
 }
@@ -31,13 +31,13 @@ export function makeProgramsFolder(directory: LabDirectory, node: string): boole
 /** Makes a process and its descendants programs of a node. */
 export function enrolProgram(directory: LabDirectory, node: string, pid: number): EnrolledProgram {
   const record = recordOf(pid)
-  if (record === null) return { wasHit: () => false, leave: () => false }
+  if (record === null) return { wasKilledByFault: () => false, leave: () => false }
   const file = join(directory.programs(node), `${pid}-${record.startTime}`)
   if (makeProgramsFolder(directory, node)) writeFileSync(file, '')
   let wasHitAtExit: boolean | undefined
   const wasKilledByFault = (): boolean => wasHitAtExit ?? !existsSync(file)
   return {
-    wasHit: wasKilledByFault,
+    wasKilledByFault,
     leave() {
       wasHitAtExit = wasKilledByFault()
       rmSync(file, { force: true })
@@ -78,7 +78,7 @@ function reaperOf({ pid }: ProcessRecord): ProcessRecord[] {
 }
 
 /**
- * @param isEnding - a fault is about to end the programs; their owners learn that from {@link EnrolledProgram.wasHit}
+ * @param isEnding - a fault is about to end the programs; their owners learn that from {@link EnrolledProgram.wasKilledByFault}
  * @returns a function that lists the processes. It remembers them, since a child outlives its parent
  */
 export function outsidePrograms(

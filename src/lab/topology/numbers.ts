@@ -17,7 +17,7 @@ const read = (numbers: GivenNumbers, category: string, name: string): number | u
     : undefined
 
 export class NumberAllocator {
-  readonly given: Record<string, Record<string, number>> = {}
+  readonly assigned: Record<string, Record<string, number>> = {}
   private readonly previous: GivenNumbers
   private readonly taken = new Map<string, Set<number>>()
   /** Per pool, the lowest number that may still be free. */
@@ -52,14 +52,14 @@ export class NumberAllocator {
       this.next.set(category, number + 1)
     }
     taken.add(number)
-    this.given[category] ??= {}
-    for (const name of names) this.given[category][name] = number
+    this.assigned[category] ??= {}
+    for (const name of names) this.assigned[category][name] = number
     return number
   }
 
   /** A number that was already given. */
   of(category: string, name: string): number {
-    return this.given[category]![name]!
+    return this.assigned[category]![name]!
   }
 }
 

@@ -6,7 +6,7 @@ function play(trips: readonly number[], askedMs: number, frames = 10): [number, 
   const tunnel = { link: { name: 'a--b' }, sent: 0 }
   const watch = new PathWatch('m2', () => askedMs)
   const found = trips.flatMap((ms, token) => {
-    watch.sent(token, 500 * token)
+    watch.onSent(token, 500 * token)
     tunnel.sent += frames
     return watch.onReply(token, 500 * token + ms, [tunnel])
   })

@@ -34,7 +34,7 @@ export class PathWatch<Tunnel extends WatchedTunnel> {
   }
 
   /** @param dueMs - when it should have left: its wait for the socket delays the frames too */
-  sent(token: number, dueMs: number): void {
+  onSent(token: number, dueMs: number): void {
     if (this.pending.size === PENDING_MAX) this.pending.delete(this.pending.keys().next().value!)
     this.pending.set(token, dueMs)
   }

@@ -149,7 +149,7 @@ export class TunnelRelay {
       const all = [...tunnels.values()]
       // A path may drop only large datagrams, so the heartbeat has the full size.
       if (this.sendsHeartbeats) {
-        watch.sent(token, dueMs)
+        watch.onSent(token, dueMs)
         this.sendProbe(machine, PROBE, all[0]!.id, token, CHUNK_BYTES)
       }
       this.report(all)

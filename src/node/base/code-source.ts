@@ -38,7 +38,7 @@ export interface GatedNode {
   readonly runtime: Runtime
   readonly disk: Disk
   /** Writes to the audit log. Null on a processor that remembers no versions and reports no loads. */
-  readonly note: ((action: AuditAction) => void) | null
+  readonly audit: ((action: AuditAction) => void) | null
 }
 
 /** Checks signatures, which the core cannot. */

@@ -16,15 +16,15 @@ function refuse(file: ConfigFile, is: string, wanted: string, command: string): 
 
 /** @throws ConfigError */
 export function refuseLabFile(file: ConfigFile): void {
-  if (keysOf(file.read).includes('nodes')) refuse(file, 'lab', 'node', 'lab up')
+  if (keysOf(file.raw).includes('nodes')) refuse(file, 'lab', 'node', 'lab up')
 }
 
 /** @throws ConfigError */
 export function refuseNodeFile(features: Features, file: ConfigFile, labSchema: unknown): void {
-  const keys = keysOf(file.read)
+  const keys = keysOf(file.raw)
   if (keys.length === 0 || keys.includes('nodes')) return
   const [ofNode, ofLab] = [knownKeys(nodeSchema(features), []), knownKeys(labSchema, [])]
-  const { links } = file.read as { links?: unknown }
+  const { links } = file.raw as { links?: unknown }
   const hasDriver = Array.isArray(links) && links.some(link => keysOf(link).includes('driver'))
   if (hasDriver || keys.some(key => ofNode.includes(key) && !ofLab.includes(key)))
     refuse(file, 'node', 'lab', 'node run')

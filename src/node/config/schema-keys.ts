@@ -70,7 +70,7 @@ const takesKey = (schema: unknown, path: KeyPath, key: string): boolean =>
 export interface MisplacedKey {
   readonly path: KeyPath
   /** The intended parent: a preceding key with an empty value. */
-  readonly below: string
+  readonly parent: string
 }
 
 /**
@@ -86,7 +86,7 @@ export function findMisplaced(schema: unknown, value: unknown, path: KeyPath): M
     const parent = path.slice(0, depth)
     if (!Array.isArray(at)) {
       const below = emptyAbove(schema, at as Record<string, unknown>, parent, String(key))
-      if (below !== null) return { path: [...parent, key], below }
+      if (below !== null) return { path: [...parent, key], parent: below }
     }
     at = (at as Record<string | number, unknown>)[key]
   }

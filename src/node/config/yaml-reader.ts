@@ -99,7 +99,7 @@ export class ConfigFile {
   /** The content as plain values, as {@link check} has read it. */
   value: unknown = null
   /** The content before any schema has been applied. */
-  readonly read: unknown
+  readonly raw: unknown
   readonly budget: ExpansionBudget = new ExpansionBudget()
   private readonly document: Document
   private readonly root: Node | null
@@ -116,22 +116,22 @@ export class ConfigFile {
     edit?: (document: Document, budget: ExpansionBudget) => YamlFault[],
   ) {
     this.name = name
-    const { document, faults, lines } = parseYaml(text)
+    const { document, errors, lines } = parseYaml(text)
     this.lines = lines
     this.root = document?.contents ?? null
-    if (document === null) throw this.toError(faults)
+    if (document === null) throw this.toError(errors)
     this.document = document
     if (this.root === null) throw this.toError([{ offset: 0, message: emptyText(text) }])
     const ofEdit = edit?.(document, this.budget) ?? []
     if (ofEdit.length > 0) throw this.toError(ofEdit)
     const values = readValues(document, this.budget)
-    if (values.faults.length > 0) throw this.toError(values.faults)
-    this.read = values.value
+    if (values.errors.length > 0) throw this.toError(values.errors)
+    this.raw = values.value
   }
 
   /** Reads a text that was given for one key on a command line. */
   settingAt(schema: v.GenericSchema, path: ConfigPath): unknown {
-    return plainValue(this.read, schema, path, true)
+    return plainValue(this.raw, schema, path, true)
   }
 
   private toError(faults: readonly YamlFault[]): ConfigError {
@@ -206,7 +206,7 @@ export class ConfigFile {
    */
   check<const S extends v.GenericSchema>(schema: S, laterSchema: v.GenericSchema = schema): v.InferOutput<S> {
     const combined = v.union([schema, laterSchema])
-    this.value = plainValue(this.read, combined, [], false)
+    this.value = plainValue(this.raw, combined, [], false)
     const result = v.safeParse(schema, this.value)
     if (result.success) return result.output
     const [issues, unknown] = [result.issues, unknownKeys(combined, this.value)]
@@ -233,7 +233,7 @@ export class ConfigFile {
     if (inner.length > 0) return inner.flatMap(one => this.toProblems(one, schema, path))
     const misplaced = findMisplaced(schema, this.value, path)
     if (misplaced !== null) {
-      const message = `"${misplaced.below}" above it is empty: indent what belongs to it`
+      const message = `"${misplaced.parent}" above it is empty: indent what belongs to it`
       return [this.problem(misplaced.path, message, true)]
     }
     // valibot reads a list as a mapping with the keys 0, 1, ..., and would complain about those.

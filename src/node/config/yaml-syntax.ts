@@ -17,7 +17,7 @@ export interface YamlFault {
 interface YamlSyntax {
   /** The parsed document; `null` if the text is not valid YAML, and {@link faults} says why. */
   readonly document: Document | null
-  readonly faults: readonly YamlFault[]
+  readonly errors: readonly YamlFault[]
   readonly lines: LineCounter
 }
 
@@ -56,29 +56,29 @@ export function parseYaml(text: string): YamlSyntax {
     resolveKnownTags: false,
   })
   let document: Document | null = null
-  const faults: YamlFault[] = []
+  const errors: YamlFault[] = []
   try {
     for (const found of composer.compose(tokenize(text, lines), true, text.length)) {
       if (document !== null) {
-        faults.push({
+        errors.push({
           offset: found.range[0],
           message: 'a second document begins here: a file may contain only one',
         })
         break
       }
       document = found
-      faults.push(
+      errors.push(
         ...found.errors.slice(0, PROBLEMS_MAX).map(({ pos, message }) => ({ offset: pos[0], message })),
       )
     }
   } catch (error) {
     if (!(error instanceof LimitReached)) throw error
-    return { document: null, faults: [error], lines }
+    return { document: null, errors: [error], lines }
   }
-  if (faults.length === 0) return { document, faults, lines }
+  if (errors.length === 0) return { document, errors, lines }
   return {
     document: null,
-    faults: withCauses(likelyCauses(text), explainFaults(text, faults, lines), lines),
+    errors: withCauses(likelyCauses(text), explainFaults(text, errors, lines), lines),
     lines,
   }
 }

@@ -67,11 +67,11 @@ export function readValues(
   budget: ExpansionBudget,
 ): {
   readonly value: unknown
-  readonly faults: readonly YamlFault[]
+  readonly errors: readonly YamlFault[]
 } {
-  const faults: YamlFault[] = []
+  const errors: YamlFault[] = []
   const report: Report = (offset, message) => {
-    if (faults.length < PROBLEMS_MAX) faults.push({ offset, message })
+    if (errors.length < PROBLEMS_MAX) errors.push({ offset, message })
   }
   // Work on a copy: the original keeps its aliases, so that later messages point to where a value is used.
   const document = parsed.clone()
@@ -86,7 +86,7 @@ export function readValues(
     // YAML 1.1 has dates, and no setting is one.
     if (typeof value === 'object' && value !== null && !tag) node.value = source
   }
-  return { value: faults.length > 0 ? null : document.toJS(), faults }
+  return { value: errors.length > 0 ? null : document.toJS(), errors }
 }
 
 /**

@@ -38,7 +38,7 @@ export class ControlConnections {
   }
 
   /** Counts a connection that was closed without a response, because too many refusals were already in progress. */
-  dropped(): void {
+  countDrop(): void {
     this.limit.refuse()
   }
 
@@ -50,7 +50,7 @@ export class ControlConnections {
     if (this.busyBySocket.has(socket)) this.busyBySocket.set(socket, true)
   }
 
-  ended(socket: Duplex): void {
+  onRequestEnd(socket: Duplex): void {
     // Move the connection to the end, as the most recently used.
     if (this.busyBySocket.delete(socket) && !socket.destroyed) this.busyBySocket.set(socket, false)
   }

@@ -95,7 +95,7 @@ export class ControlPort {
     // A client that has ended its own direction, as "nc -NU" does, still wants the response.
     Object.assign(this.server, { httpAllowHalfOpen: true })
     this.server.on('connection', socket => this.connections.add(socket))
-    this.server.on('drop', () => this.connections.dropped())
+    this.server.on('drop', () => this.connections.countDrop())
     this.server.on('request', (request, response) => void this.handleRequest(request, response))
     this.server.on('upgrade', (request, socket, head) => {
       // Bytes that arrived with the request belong to the upgraded stream.
@@ -146,7 +146,7 @@ export class ControlPort {
     socket.on('end', hangUp)
     response.on('close', () => {
       socket.off('end', hangUp)
-      this.connections.ended(socket)
+      this.connections.onRequestEnd(socket)
     })
     this.connections.onRequestStart(socket)
     try {

@@ -43,7 +43,7 @@ interface PreparedAnswer {
   /** Name in lower case, type and class. */
   readonly question: Uint8Array
   /** The whole message, and a short form without the records that were not asked for. */
-  readonly whole: Uint8Array
+  readonly full: Uint8Array
   readonly short: Uint8Array
   /**
    * Size of each address record, in bytes, for rotating the addresses on each query. 0 if there is at most one address.
@@ -103,7 +103,7 @@ export class DnsAnswers {
     if (typeof known === 'number') return this.refuse(query, at, into, to, known)
     const limit = (isStream ? capacity : Math.min(capacity, question.udpBytes, UDP_BYTES)) - question.optBytes
     if (known.short.length > limit) return this.truncate(query, at, into, to)
-    const message = known.whole.length > limit ? known.short : known.whole
+    const message = known.full.length > limit ? known.short : known.full
     this.write(known, message, into, to)
     return this.finish(query, at, into, to, message.length, 0)
   }
@@ -148,7 +148,7 @@ export class DnsAnswers {
     const questionBytes = question.end - question.nameAt
     if (length >= HEADER_BYTES + questionBytes)
       copyBytes(this.copies, 'edge', into, to + HEADER_BYTES, query, question.nameAt, questionBytes)
-    return question.hasEdns ? appendOpt(into, to, length, question.isSecure, extended) : length
+    return question.hasEdns ? appendOpt(into, to, length, question.isDnssecOk, extended) : length
   }
 
   private header(query: Uint8Array, at: number, into: Uint8Array, to: number, rcode: number): void {
@@ -189,7 +189,7 @@ export class DnsAnswers {
     const recordCount = u16(full, 6)
     const prepared: PreparedAnswer = {
       question,
-      whole: full,
+      full,
       short,
       recordCount,
       recordBytes: recordCount > 1 ? (ADDRESS_RECORD_BYTES[type] ?? 0) : 0,

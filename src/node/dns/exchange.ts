@@ -38,11 +38,11 @@ export interface Question {
   /** Header and question, without records. */
   readonly query: Uint8Array
   /** Whether DNSSEC signatures are requested (RFC 3225). */
-  readonly isSecure: boolean
+  readonly isDnssecOk: boolean
   /** Send the query over TCP only. */
   readonly isTcp?: boolean
   /** Send the query without EDNS. */
-  readonly isPlain?: boolean
+  readonly omitsEdns?: boolean
 }
 
 interface Query {
@@ -60,7 +60,7 @@ export class DnsExchange {
   answer: Uint8Array | null = null
   error: Uint8Array | null = null
   /** What the server did, for a message. */
-  trouble = 'does not answer'
+  failure = 'does not answer'
   hasReplied = false
   /** When the first query was sent, and when the next is due, in ms of the inquiry. */
   firstMs: number | null = null
@@ -117,10 +117,10 @@ export class DnsExchange {
 
   /** Omits EDNS after a failure, unless signatures are wanted and the server may have them. */
   private nextQuery(): Query {
-    const { query, isSecure, isPlain } = this.question
+    const { query, isDnssecOk, omitsEdns } = this.question
     const isFirstTry = this.failures === 0 && this.sends < EDNS_SENDS
-    const hasEdns = !isPlain && !this.lacksEdns && (isSecure || isFirstTry)
-    const bytes = hasEdns ? withOpt(query, isSecure) : query.slice()
+    const hasEdns = !omitsEdns && !this.lacksEdns && (isDnssecOk || isFirstTry)
+    const bytes = hasEdns ? withOpt(query, isDnssecOk) : query.slice()
     const last = this.queries.at(-1)
     if (last?.isOpen && last.bytes.length === bytes.length) return last
     // A new ID distinguishes a late error for the former query from one for this query.
@@ -135,7 +135,7 @@ export class DnsExchange {
     const endpoint = UdpEndpoint.open(this.runtime, { connect: { address, port } }, 'dns-client')
     endpoint.onError = ({ hard, refusedHere }) => {
       if (hard || refusedHere) return this.onUnreachable()
-      this.trouble = 'is unreachable'
+      this.failure = 'is unreachable'
       this.isUnreachable = true
       this.onChange()
     }
@@ -167,7 +167,7 @@ export class DnsExchange {
     const isTls = trustFor(runtime, address) !== null
     const failure = `does not answer over ${isTls ? 'TLS' : 'TCP'}`
     const fail = (): void => this.fail(query, failure)
-    this.trouble = failure
+    this.failure = failure
     // TCP repeats the query itself.
     if (query === this.queries.at(-1)) this.dueMs = NEVER
     try {
@@ -209,7 +209,7 @@ export class DnsExchange {
     if (!query.isOpen || this.answer !== null || this.isClosed) return
     query.isOpen = false
     this.failures++
-    this.trouble = failure
+    this.failure = failure
     if (query === this.queries.at(-1)) this.dueMs = this.lastMs + GAP_MS
     this.onChange()
   }

@@ -15,7 +15,7 @@ import { aged, shortestTtl } from './ttl.ts'
 const PENDING_MAX = 256
 const ANSWERS_MAX = 1_000
 /** A client's own timeout is usually 5 s, with two attempts. A server's turn ends before the first one does. */
-export const FORWARDING: LookupTimes = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
+export const FORWARDING: LookupTimes = { staggerMs: 1_500, graceMs: 4_000, limitMs: 10_000 }
 
 type Lookup = (question: Question) => Promise<DnsLookupResult>
 
@@ -51,10 +51,10 @@ export class Forwarder {
    */
   async forward(query: Uint8Array, limit: number, inquire?: Lookup): Promise<Uint8Array | null> {
     this.question.read(query, 0, query.length)
-    const { end, hasEdns, isSecure, optBytes: ownBytes } = this.question
+    const { end, hasEdns, isDnssecOk, optBytes: ownBytes } = this.question
     const bare = bareQuery(query, end)
-    const key = `${networkChanges(this.host.runtime)} ${isSecure} ${Buffer.from(bare).toString('latin1')}`
-    const found = this.findCached(key) ?? (await this.queryOnce(key, { query: bare, isSecure }, inquire))
+    const key = `${networkChanges(this.host.runtime)} ${isDnssecOk} ${Buffer.from(bare).toString('latin1')}`
+    const found = this.findCached(key) ?? (await this.queryOnce(key, { query: bare, isDnssecOk }, inquire))
     if (found === null) return null
     const isLong = found.length + ownBytes > limit
     const answer = isLong ? found.slice(0, end) : found.slice()
@@ -64,7 +64,7 @@ export class Forwarder {
       answer[2] = answer[2]! | (FLAG.TC >> 8)
       answer.fill(0, 6, HEADER_BYTES)
     }
-    return hasEdns ? withOpt(answer, isSecure) : answer
+    return hasEdns ? withOpt(answer, isDnssecOk) : answer
   }
 
   private findCached(key: string): Uint8Array | null {

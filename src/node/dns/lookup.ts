@@ -18,16 +18,16 @@ const RESTARTS_MAX = 2
 /** Times in ms. */
 export interface LookupTimes {
   /** How long a server is silent before the next one is asked too. */
-  readonly stepMs: number
+  readonly staggerMs: number
   /** How long a silent server may still overrule a later one that knows no such record. */
-  readonly turnMs: number
+  readonly graceMs: number
   /** Length of the inquiry. Servers that come late get their turn, up to twice this time. */
   readonly limitMs: number
 }
 
 export interface DnsLookup extends Question, LookupTimes {
   /** Called when a server knows no such record, but an earlier one still has its turn. */
-  readonly onDenied?: () => void
+  readonly onNegative?: () => void
 }
 
 export interface DnsLookupResult {
@@ -45,7 +45,7 @@ export function queryServers(
   servers: () => readonly ServerAddress[],
   inquiry: DnsLookup,
 ): Promise<DnsLookupResult> {
-  const { stepMs, turnMs, limitMs } = inquiry
+  const { staggerMs, graceMs, limitMs } = inquiry
   const { clock, timers } = runtime
   const begin = clock.now()
   const exchanges = new Map<string, DnsExchange>()
@@ -83,13 +83,13 @@ export function queryServers(
       const denier = listed.find(({ answer }) => answer !== null)
       const awaited =
         denier === undefined
-          ? listed.filter(({ isFinished: isOver }) => !isOver)
+          ? listed.filter(({ isFinished }) => !isFinished)
           : listed
               .slice(0, listed.indexOf(denier))
-              .filter(one => one.mayOverrule && nowMs < (one.firstMs ?? nowMs) + turnMs)
+              .filter(one => one.mayOverrule && nowMs < (one.firstMs ?? nowMs) + graceMs)
       if (nowMs >= endMs || (awaited.length === 0 && listed.length > 0))
         return end(denier === undefined ? failureResult(all) : { answer: denier.answer })
-      if (denier !== undefined) inquiry.onDenied?.()
+      if (denier !== undefined) inquiry.onNegative?.()
       let nextMs = nowMs + POLL_MS
       let startMs = 0
       for (const exchange of awaited) {
@@ -98,12 +98,12 @@ export function queryServers(
             nextMs = Math.min(nextMs, startMs)
             break
           }
-          endMs = Math.min(2 * limitMs, Math.max(endMs, nowMs + turnMs))
+          endMs = Math.min(2 * limitMs, Math.max(endMs, nowMs + graceMs))
         }
         if (exchange.dueMs <= nowMs) exchange.send(nowMs)
         const firstMs = exchange.firstMs!
-        if (!exchange.hasFailed) startMs = Math.max(startMs, firstMs + stepMs)
-        nextMs = Math.min(nextMs, exchange.dueMs, denier === undefined ? endMs : firstMs + turnMs)
+        if (!exchange.hasFailed) startMs = Math.max(startMs, firstMs + staggerMs)
+        nextMs = Math.min(nextMs, exchange.dueMs, denier === undefined ? endMs : firstMs + graceMs)
       }
       if (!timer.armed) timers.arm(timer, after(begin, milliseconds(Math.ceil(nextMs))))
     }
@@ -119,7 +119,7 @@ function failureResult(exchanges: readonly DnsExchange[]): DnsLookupResult {
   return {
     answer: queried.findLast(({ error }) => error !== null)?.error ?? null,
     failure:
-      queried.map(({ server, trouble }) => `${server.address} ${trouble}`).join(', ') || 'the node has none',
+      queried.map(({ server, failure }) => `${server.address} ${failure}`).join(', ') || 'the node has none',
     isSilent: !queried.some(({ hasReplied }) => hasReplied),
   }
 }

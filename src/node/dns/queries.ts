@@ -27,25 +27,25 @@ function queryRecords(
   servers: () => readonly string[],
   name: string,
   type: number,
-  onDenied = (): void => {},
+  onNegative = (): void => {},
 ): Promise<DnsLookupResult> {
   return queryServers(host, () => servers().map(address => ({ address, port: DNS_PORT })), {
     query: encodeQuery(name, type),
-    isSecure: false,
-    stepMs: STEP_MS,
-    turnMs: TURN_MS,
+    isDnssecOk: false,
+    staggerMs: STEP_MS,
+    graceMs: TURN_MS,
     limitMs: TURN_MS * Math.min(TURNS_MAX, 2 * (servers().length || 1)),
-    onDenied,
+    onNegative,
   })
 }
 
 /** What the servers say about the addresses of one type. */
 export interface AddressAnswer extends Omit<DnsLookupResult, 'answer'> {
-  readonly found: readonly string[]
+  readonly addresses: readonly string[]
   /** Whether the name has no records of any type. */
   readonly isMissing?: boolean
   /** How long the answer may be kept. */
-  readonly seconds: number
+  readonly ttlSeconds: number
 }
 
 /** @param onDenied - see `Inquiry` */
@@ -57,9 +57,9 @@ export async function queryAddresses(
   onDenied: () => void,
 ): Promise<AddressAnswer> {
   const { answer, ...how } = await queryRecords(host, servers, name, type, onDenied)
-  if (answer === null || how.failure !== undefined) return { found: [], seconds: 0, ...how }
+  if (answer === null || how.failure !== undefined) return { addresses: [], ttlSeconds: 0, ...how }
   const isMissing = (answer[3]! & 15) === RCODE.NXDOMAIN
-  return { found: addressesIn(answer, name, type), isMissing, seconds: shortestTtl(answer) }
+  return { addresses: addressesIn(answer, name, type), isMissing, ttlSeconds: shortestTtl(answer) }
 }
 
 /** The texts of a name's TXT records, never from a cache. @returns null if no server answers */

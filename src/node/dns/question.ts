@@ -32,7 +32,7 @@ export class DnsQuestion {
   hash = 0
   hasEdns = false
   /** Whether the query requests DNSSEC signatures. The bit is echoed in the answer (RFC 3225). */
-  isSecure = false
+  isDnssecOk = false
   /** Largest answer that the client accepts over UDP, in bytes. */
   udpBytes = UDP_BYTES_MIN
 
@@ -42,7 +42,7 @@ export class DnsQuestion {
    */
   read(bytes: Uint8Array, at: number, end: number): number {
     this.hasEdns = false
-    this.isSecure = false
+    this.isDnssecOk = false
     this.udpBytes = UDP_BYTES_MIN
     this.end = at + HEADER_BYTES
     this.nameAt = this.end
@@ -92,7 +92,7 @@ export class DnsQuestion {
         this.hasEdns = true
         this.udpBytes = Math.max(UDP_BYTES_MIN, u16(bytes, at + 2))
         version = bytes[at + 5]!
-        this.isSecure = (bytes[at + 6]! & 0x80) !== 0
+        this.isDnssecOk = (bytes[at + 6]! & 0x80) !== 0
       }
       at += 10 + u16(bytes, at + 8)
       if (at > end) return RCODE.FORMERR

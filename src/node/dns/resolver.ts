@@ -44,7 +44,7 @@ interface CacheEntry {
 interface PendingQuery {
   readonly answer: Promise<AddressAnswer>
   /** Resolves if a server knows no such address, while the answer waits for an earlier server. */
-  readonly denied: Promise<unknown>
+  readonly negative: Promise<unknown>
 }
 
 export class DnsResolver {
@@ -116,7 +116,7 @@ export class DnsResolver {
       // As in the C library, silence ends the search list: a later domain may have another host of that name.
       if (isSilent && fullName !== name) continue
       const answers = await this.queryTypes(fullName, types)
-      const found = answers.flatMap(answer => answer.found)
+      const found = answers.flatMap(answer => answer.addresses)
       if (found.length > 0) return found
       if (!answers.some(answer => answer.isMissing))
         failure ??= answers.find(answer => answer.failure)?.failure
@@ -130,9 +130,9 @@ export class DnsResolver {
     const queries = types.map(type => this.query(name, type))
     const answers: AddressAnswer[] = []
     const all = queries.map(({ answer }, i) => answer.then(given => (answers[i] = given)))
-    if ((await Promise.race(all)).found.length === 0) return Promise.all(all)
+    if ((await Promise.race(all)).addresses.length === 0) return Promise.all(all)
     const done = new AbortController()
-    const [first, second] = queries.map(({ denied }, i) => Promise.race([all[i], denied]))
+    const [first, second] = queries.map(({ negative }, i) => Promise.race([all[i], negative]))
     await first
     await Promise.race([second, pause(this.host.runtime, AAAA_MS, done.signal)])
     done.abort()
@@ -155,17 +155,19 @@ export class DnsResolver {
     if (known !== undefined) return known
     if (this.pending.size >= PENDING_MAX)
       return settled({
-        found: [],
-        seconds: 0,
+        addresses: [],
+        ttlSeconds: 0,
         failure: `${PENDING_MAX} queries are waiting already (the limit)`,
       })
-    const { promise: denied, resolve: onDenied } = Promise.withResolvers<void>()
+    const { promise: negative, resolve: onDenied } = Promise.withResolvers<void>()
     const query = async (): Promise<AddressAnswer> => {
       if (this.pending.size >= IN_FLIGHT_MAX) await new Promise<void>(resolve => this.waiting.push(resolve))
       const { queryAddresses } = this.queries ?? (await this.load())
       const answer = await queryAddresses(this.host, () => this.config().servers, name, type, onDenied)
       const seconds =
-        answer.found.length > 0 ? answer.seconds : Math.min(answer.seconds, NEGATIVE_TTL_SECONDS_MAX)
+        answer.addresses.length > 0
+          ? answer.ttlSeconds
+          : Math.min(answer.ttlSeconds, NEGATIVE_TTL_SECONDS_MAX)
       this.cache.delete(key)
       // After a change of the network or the servers, the answer may be that of either.
       if (seconds > 0 && key === keyNow())
@@ -176,7 +178,7 @@ export class DnsResolver {
       this.pending.delete(key)
       this.waiting.shift()?.()
     })
-    const pending = { answer, denied }
+    const pending = { answer, negative }
     this.pending.set(key, pending)
     return pending
   }
@@ -184,7 +186,7 @@ export class DnsResolver {
 
 const settled = (answer: AddressAnswer): PendingQuery => ({
   answer: Promise.resolve(answer),
-  denied: new Promise(() => {}),
+  negative: new Promise(() => {}),
 })
 
 const LOOPBACKS = ['127.0.0.1', '::1']

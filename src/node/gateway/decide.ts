@@ -131,7 +131,7 @@ export class FlowDecider implements GatewayPart {
 
   private evaluate(given: GatewayFlow): FlowVerdict | Promise<FlowVerdict> {
     const flow = this.names.admit(given)
-    if (flow === null) return this.record(this.names.named(given), FORBID)
+    if (flow === null) return this.record(this.names.toNamedFlow(given), FORBID)
     if (!this.hasFunction) {
       const verdict = this.pass(flow, [])
       return verdict instanceof Promise ? this.withDeadline(flow, verdict) : this.record(flow, verdict)
@@ -164,7 +164,7 @@ export class FlowDecider implements GatewayPart {
 
   report(thrown: unknown, given: GatewayFlow | NamedFlow): void {
     const { node, options } = this.context
-    const flow = 'name' in given ? given : this.names.named(given)
+    const flow = 'name' in given ? given : this.names.toNamedFlow(given)
     const error = thrown instanceof Error ? thrown : new Error(inspect(thrown), { cause: thrown })
     const text = `refused ${flow.protocol} to ${flow.name ?? flow.address}, port ${flow.port}: ${error.message}`
     this.counters.failed++

@@ -45,7 +45,7 @@ export interface IpPacket {
   readonly protocol: number
   readonly hopLimit: number
   readonly payload: Buffer
-  readonly whole: Buffer
+  readonly bytes: Buffer
 }
 
 /**
@@ -64,14 +64,14 @@ export function readIp(bytes: Buffer): IpPacket | null {
       protocol: bytes[9]!,
       hopLimit: bytes[8]!,
       payload: packet.subarray(start),
-      whole: packet,
+      bytes: packet,
     }
   }
   if (version !== 6 || bytes.length < 40 + bytes.readUInt16BE(4)) return null
   const ends = { source: readV6(bytes, 8), destination: readV6(bytes, 24) }
   if (isV4(ends.source) || isV4(ends.destination)) return null
   const packet = bytes.subarray(0, 40 + bytes.readUInt16BE(4))
-  return { ...ends, protocol: bytes[6]!, hopLimit: bytes[7]!, payload: packet.subarray(40), whole: packet }
+  return { ...ends, protocol: bytes[6]!, hopLimit: bytes[7]!, payload: packet.subarray(40), bytes: packet }
 }
 
 const checksum = (bytes: Buffer, sum = 0): number => ~sumBytes(bytes, 0, bytes.length, sum) & 0xffff
@@ -113,10 +113,10 @@ export function tcpPacket(from: Address, to: Address, { ports, seq, ack, flags }
 /** Bytes of a datagram quoted in an ICMP error, which make the error 576 bytes long (RFC 1812 §4.3.2.3). */
 const QUOTED_BYTES = 548
 
-export function portUnreachable({ source, destination, whole }: IpPacket): Buffer {
+export function portUnreachable({ source, destination, bytes }: IpPacket): Buffer {
   const [protocol, type, code] = isV4(source) ? [IPPROTO_ICMP, 3, 3] : [IPPROTO_ICMPV6, 1, 4]
   const header = Buffer.from([type, code, 0, 0, 0, 0, 0, 0])
-  return ipPacket(destination, source, protocol, Buffer.concat([header, whole.subarray(0, QUOTED_BYTES)]))
+  return ipPacket(destination, source, protocol, Buffer.concat([header, bytes.subarray(0, QUOTED_BYTES)]))
 }
 
 /** Hardware addresses are 12 hexadecimal digits. */

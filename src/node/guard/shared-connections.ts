@@ -90,7 +90,8 @@ export class SharedConnections implements ConnectionMirror {
   private bucketOf(tcb: Tcb): number {
     const { remote0, remote1, remote2, remote3, local0, local1, local2, local3, ports } = tcb
     return (
-      this.hash.of(remote0, remote1, remote2, remote3, local0, local1, local2, local3, ports) & (BUCKETS - 1)
+      this.hash.hash(remote0, remote1, remote2, remote3, local0, local1, local2, local3, ports) &
+      (BUCKETS - 1)
     )
   }
 }

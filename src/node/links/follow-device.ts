@@ -76,7 +76,7 @@ class DeviceFollower {
       this.log('info', 'tun.renamed', `${config.name}: the interface ${last.name} is now ${link.name}`)
     const isBack = !last.up || (last.mtu < IPV6_MTU_MIN && link.mtu >= IPV6_MTU_MIN)
     if (link.up && (isBack || reported === null)) this.restore(link, isBack)
-    this.tun.follow(this.stateOf(link))
+    this.tun.onStateChange(this.stateOf(link))
     if (link.up && !link.noCarrier && (!last.up || last.noCarrier)) this.relearn()
   }
 
@@ -111,13 +111,13 @@ class DeviceFollower {
   private onLeft(): void {
     const { tun, config } = this
     if (config.driver === 'ethernet' || typeof tun.host.shim.tunName(tun.device.fd) === 'number')
-      return tun.removed()
+      return tun.onRemoved()
     if (this.hasLeft) return
     this.hasLeft = true
     // The descriptor works in any namespace, so the link must not stay down for lack of reports.
     const text = 'the device has moved to another namespace, where the node does not see its state'
     this.log('warn', 'tun.not-followed', `${config.name}: ${text}`)
-    tun.follow({ ...this.stateOf(this.last), down: null, isUsable: true })
+    tun.onStateChange({ ...this.stateOf(this.last), down: null, isUsable: true })
   }
 
   /** The kernel drops routes and IPv6 addresses when a device goes down, or when its MTU is too small for IPv6. */

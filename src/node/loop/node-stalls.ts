@@ -19,7 +19,7 @@ function startWatch({ runtime, machine, paceWatch }: NodeLoop, sinceMs: number):
   // A thread may get all its packets from the others.
   const matters = (): boolean => Boolean(siblings) || paceWatch!.packets() !== packets
   const location = siblings ? `thread ${siblings.index}` : process
-  return new StallWatch({ place: location, deviations, isExcused, matters }, sinceMs)
+  return new StallWatch({ location, deviations, isExcused, matters }, sinceMs)
 }
 
 /** Does nothing in virtual time. */

@@ -24,7 +24,7 @@ afterEach(() => {
 })
 
 function watch(sinceMs: number, thread: Partial<WatchedThread> = {}): StallWatch {
-  watches.push(new StallWatch({ place: 'process', deviations, ...thread }, sinceMs))
+  watches.push(new StallWatch({ location: 'process', deviations, ...thread }, sinceMs))
   return watches.at(-1)!
 }
 

@@ -30,7 +30,7 @@ function poll(): void {
 }
 
 export interface WatchedThread {
-  readonly place: string
+  readonly location: string
   /** Gets the figure and the deviations. */
   readonly deviations: Deviations
   /** Whether a pause that the user asked for explains a stall of the last `ms`. */
@@ -90,7 +90,7 @@ export class StallWatch {
       if (performance.now() > dueMs) poll()
       this.report()
     }
-    return { stalls: [{ place: this.thread.place, sinceMs: this.sinceMs, longestMs: this.longestMs }] }
+    return { stalls: [{ place: this.thread.location, sinceMs: this.sinceMs, longestMs: this.longestMs }] }
   }
 
   private report(): void {
@@ -98,7 +98,7 @@ export class StallWatch {
     if (count === 0 || thread.matters?.() === false) return
     this.pending = 0
     thread.deviations.note({
-      ...{ kind: 'late', place: thread.place, count, unit: 'stall', lastMs },
+      ...{ kind: 'late', place: thread.location, count, unit: 'stall', lastMs },
       text: `of ${count === 1 ? '' : 'up to '}${(this.longestMs / 1_000).toFixed(2)} s during the measurement`,
       remedy:
         'stop other work on the machine, look for code that blocks, or simulate the lab in virtual time',

@@ -22,9 +22,9 @@ const isPutnextFile = (file: string): boolean =>
   ['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))
 
 /** The files in an error's stack trace, innermost first. Node's own are left out. */
-export function stackTraceFiles(error: unknown): { users: string[]; hasPutnexts: boolean } {
+export function stackTraceFiles(error: unknown): { userFiles: string[]; hasPutnextFiles: boolean } {
   const all = fileFrames(stackOf(error)).map(({ file }) => file)
-  return { users: all.filter(file => !isPutnextFile(file)), hasPutnexts: all.some(isPutnextFile) }
+  return { userFiles: all.filter(file => !isPutnextFile(file)), hasPutnextFiles: all.some(isPutnextFile) }
 }
 
 const packageOf = (file: string): string | undefined =>

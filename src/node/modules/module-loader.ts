@@ -215,6 +215,6 @@ export function whereThrown(error: unknown, path: string): string {
 function errorLocation(error: unknown, path: string, real: string): string {
   const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
-  const [inner] = stackTraceFiles(error).users
+  const [inner] = stackTraceFiles(error).userFiles
   return locationOfFrame(fileFrames(stackOf(error)).find(({ file }) => file === inner)) ?? path
 }

@@ -149,13 +149,13 @@ export class OwnModules {
    */
   async setUp(config: NodeConfig, directory = '.'): Promise<NodeConfig['links']> {
     const { runtime, disk } = this
-    const note = this.keepsRecords ? (action: AuditAction) => this.audit(action) : null
+    const audit = this.keepsRecords ? (action: AuditAction) => this.audit(action) : null
     if (config.signing !== undefined) {
       blockInspector(`${config.name} runs only signed code (modules.trusted)`)
       this.signed = await signatures(this.features).openGate(config.signing, directory, {
         runtime,
         disk,
-        note,
+        audit,
       })
     }
     return this.change({ modules: [], autopush: {} }, config, directory)

@@ -117,23 +117,23 @@ function findSuspects(
   files: readonly LoadedCode[],
 ): readonly LoadedCode[] {
   const urls = importUrlsOf(error)
-  const { users, hasPutnexts } = stackTraceFiles(error)
+  const { userFiles, hasPutnextFiles } = stackTraceFiles(error)
   const starter = origins?.current
   const runUrl = fileRuns.getStore()?.url
   const hasStarted = (file: LoadedCode): boolean => (starter ? file === starter : file.version.url === runUrl)
   const narrowed = (named: readonly LoadedCode[]): LoadedCode[] =>
     named.some(hasStarted) ? named.filter(hasStarted) : firstVersions(named)
   const exact = files.filter(({ version }) => urls.includes(version.url))
-  const own = exact.length > 0 ? exact : files.filter(({ version }) => users.includes(version.real))
+  const own = exact.length > 0 ? exact : files.filter(({ version }) => userFiles.includes(version.real))
   if (own.length > 0) return own.some(hasStarted) ? own.filter(hasStarted) : own
-  const importers = files.filter(({ version }) => users.some(file => hasFile(version, file)))
+  const importers = files.filter(({ version }) => userFiles.some(file => hasFile(version, file)))
   if (importers.length > 0) return narrowed(importersOf(urls, importers))
   // A bug of Putnext's, or of a service, is none of a module's.
-  if (users.length === 0 ? hasPutnexts : users.some(file => importedFiles.has(file))) return []
+  if (userFiles.length === 0 ? hasPutnextFiles : userFiles.some(file => importedFiles.has(file))) return []
   if (files.some(hasStarted)) return files.filter(hasStarted)
   const isAlone = importedFiles.values().every(real => loaded.values().some(one => one.version.real === real))
   // Putnext awaits its own calls, so a rejection without any caller is a module's more likely than not.
-  return isAlone || (isRejection && users.length === 0) ? firstVersions(files) : []
+  return isAlone || (isRejection && userFiles.length === 0) ? firstVersions(files) : []
 }
 
 /**
@@ -156,19 +156,19 @@ export function blameModules(error: unknown, isRejection: boolean, only?: Runtim
 /** A user's program keeps its own errors. A module gets only those whose whole stack trace lies in its files. */
 function blameInProgram(error: unknown): boolean {
   const urls = importUrlsOf(error)
-  const { users } = stackTraceFiles(error)
-  if (users.length === 0 || users.includes(MAIN_FILE ?? '')) return false
-  const files = [...loaded].filter(({ version }) => users.every(file => hasFile(version, file)))
+  const { userFiles } = stackTraceFiles(error)
+  if (userFiles.length === 0 || userFiles.includes(MAIN_FILE ?? '')) return false
+  const files = [...loaded].filter(({ version }) => userFiles.every(file => hasFile(version, file)))
   const exact = files.filter(({ version }) => urls.includes(version.url))
   return blame(exact.length > 0 ? exact : firstVersions(importersOf(urls, files)), error)
 }
 
 function blame(suspects: readonly LoadedCode[], error: unknown): boolean {
-  const { users } = stackTraceFiles(error)
+  const { userFiles } = stackTraceFiles(error)
   // Code that several modules share is the code of each. Without a stack trace, only one of them is at fault.
   const isSure =
     new Set(suspects.map(({ version }) => version.real)).size === 1 ||
-    suspects.every(({ version }) => users.some(file => hasFile(version, file)))
+    suspects.every(({ version }) => userFiles.some(file => hasFile(version, file)))
   for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {
     const own = suspects.filter(suspect => suspect.runtime === runtime)
     const running = isSure ? own.flatMap(instancesOf) : []

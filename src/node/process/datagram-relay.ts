@@ -25,7 +25,7 @@ export interface DatagramTarget {
 export interface RelayPlan {
   readonly open: (sender: RemoteInfo) => Promise<DatagramTarget>
   readonly admits?: (sender: RemoteInfo) => boolean
-  readonly entrance?: PortImpairer | undefined
+  readonly impairer?: PortImpairer | undefined
 }
 
 class RelayedClient {
@@ -65,11 +65,11 @@ class RelayedClient {
 }
 
 /** @returns a function that closes the sockets of the clients so far, as the end of `port` does */
-export function relayDatagrams(port: Socket, { open, admits, entrance }: RelayPlan): () => void {
+export function relayDatagrams(port: Socket, { open, admits, impairer }: RelayPlan): () => void {
   const clients = new Map<string, RelayedClient>()
   let isOpen = true
   const pass = (direction: 'in' | 'out', data: Uint8Array, deliver: () => void): void =>
-    entrance === undefined ? deliver() : entrance.pass(direction, data.length, () => isOpen && deliver())
+    impairer === undefined ? deliver() : impairer.pass(direction, data.length, () => isOpen && deliver())
   const newClient = (sender: RemoteInfo): RelayedClient => {
     const client = new RelayedClient()
     const reply = (data: Uint8Array): void =>

@@ -81,7 +81,7 @@ export const forwardDatagrams = (
   impairer = processPortImpairer(port),
 ): (() => void) =>
   relayDatagrams(socket, {
-    entrance: impairer,
+    impairer,
     async open() {
       const node = target()
       if (node === null) throw new StackError('ERR_NOT_FOUND', 'the node does not run')

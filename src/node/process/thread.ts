@@ -69,7 +69,11 @@ group.handle(SHARE, numbers => {
 
 export function runProcessor(features: Features): void {
   group.handle(START, async ({ config, directory, mail }) => {
-    await Node.open(features, config, { directory, events, follows: node => joinFirstProcessor(node, mail) })
+    await Node.open(features, config, {
+      directory,
+      events,
+      joinFirst: node => joinFirstProcessor(node, mail),
+    })
   })
 }
 

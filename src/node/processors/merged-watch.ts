@@ -55,7 +55,7 @@ interface OtherProbe {
   readonly index: number
   counts: ProbeReading['counts']
   queues: ProbeReading['queues']
-  look: SharedSnapshot | undefined
+  snapshot: SharedSnapshot | undefined
   /** The tasks that it has not answered yet. It is not given the same again, so no calls pile up. */
   readonly pending: Set<object>
 }
@@ -76,7 +76,7 @@ export class MergedWatch implements OtherProbes {
       index: at + 1,
       counts: new Map(),
       queues: new Map(),
-      look: undefined,
+      snapshot: undefined,
       pending: new Set(),
     }))
     const offsetUs = nowUs === hostNowUs ? 0 : nowUs() - hostNowUs()
@@ -109,9 +109,9 @@ export class MergedWatch implements OtherProbes {
   async snapshot(own: PlumbingSnapshot): Promise<PlumbingSnapshot> {
     const first = withCommon(this.share, own)
     await this.queryOthers(SNAPSHOT, async other => {
-      other.look = await this.share.processors.call(other.index, SNAPSHOT, undefined)
+      other.snapshot = await this.share.processors.call(other.index, SNAPSHOT, undefined)
     })
-    const all = [first, ...this.others.map(({ look }) => look)]
+    const all = [first, ...this.others.map(({ snapshot }) => snapshot)]
     const united = mergeStreams(
       all.map(snapshot => snapshot && { views: snapshot.streams, common: snapshot.common }),
     )

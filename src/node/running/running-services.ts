@@ -32,7 +32,7 @@ interface ServiceUnit {
   readonly info: ServiceInfo
   readonly options: unknown
   /** True if the rule of `trust` allows its ports without TLS; null if it has no such ports. */
-  readonly isOpen: boolean | null
+  readonly allowsPlaintext: boolean | null
 }
 
 interface StartedService extends ServiceUnit {
@@ -143,7 +143,9 @@ export class RunningServices {
     const isAmong = (units: readonly ServiceUnit[], unit: ServiceUnit): boolean =>
       units.some(
         each =>
-          isSame(each, unit) && each.isOpen === unit.isOpen && isDeepStrictEqual(each.options, unit.options),
+          isSame(each, unit) &&
+          each.allowsPlaintext === unit.allowsPlaintext &&
+          isDeepStrictEqual(each.options, unit.options),
       )
     const changed = new Set<object>(
       wanted.filter(unit => !isAmong(this.started, unit)).map(({ info }) => info),
@@ -181,13 +183,19 @@ export class RunningServices {
         if (network.startServices !== undefined && info.belongsToNetwork === true) return []
         if (info.split !== undefined)
           return Object.entries(info.split(options)).map(([hosted, own]) => {
-            return { name, hosted, info, options: own, isOpen: admitsPlainText(runtime, hosted) }
+            return { name, hosted, info, options: own, allowsPlaintext: admitsPlainText(runtime, hosted) }
           })
         const ports = [...portsOf(info, options, false), ...portsOf(info, options, true)]
         const mayOpen =
           info.usesUdpToo === true || ports.some(port => port.protocol === 'udp' || port.plain === true)
         return [
-          { name, hosted: null, info, options, isOpen: mayOpen ? admitsPlainText(runtime, name) : null },
+          {
+            name,
+            hosted: null,
+            info,
+            options,
+            allowsPlaintext: mayOpen ? admitsPlainText(runtime, name) : null,
+          },
         ]
       },
     )

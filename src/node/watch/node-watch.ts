@@ -52,7 +52,7 @@ export interface NodeWatchOptions {
   readonly nowUs: () => number
   readonly sink: EntrySink
   /** True if the sink gets each packet and mark at once. Nodes of one process then need no merging. */
-  readonly isPrompt?: boolean
+  readonly isImmediate?: boolean
   /** The node's TCP port that serves the page. Its packets are left out. Default: that of `services.view`. */
   readonly hiddenPort?: number | undefined
   /** False to leave out all packets. */
@@ -77,9 +77,9 @@ export class NodeWatch {
 
   /** @throws StackError `ERR_BUSY` if the node has too many watches */
   constructor(node: WatchedNode, options: NodeWatchOptions) {
-    const { nowUs, sink, isPrompt = false, hiddenPort = node.config?.services.view?.port ?? -1 } = options
+    const { nowUs, sink, isImmediate = false, hiddenPort = node.config?.services.view?.port ?? -1 } = options
     const processors = node.processors?.count ?? 1
-    const promptSink = isPrompt && processors === 1 ? sink : null
+    const promptSink = isImmediate && processors === 1 ? sink : null
     const { hasPackets = true } = options
     const tapOptions: TapOptions = { node: node.name, nowUs, hiddenPort, processors, promptSink, hasPackets }
     this.node = node

@@ -47,7 +47,7 @@ export interface LimitEvidence {
   /** Samples of all the lab's queues. */
   readonly queues?: readonly RateQueueEntry[]
   /** In place of `queues`, if `own` sends: the queues on the way of its data, and of its ACKs. */
-  readonly ways?: Readonly<Record<'data' | 'acks', readonly KnownQueue[]>>
+  readonly paths?: Readonly<Record<'data' | 'acks', readonly KnownQueue[]>>
   /** Losses of all the lab's tunnels, up to {@link TUNNEL_REPORT_US} after the span. */
   readonly tunnels?: readonly TunnelEntry[]
   /** The faults until the end of the span, also those from before it. */
@@ -85,7 +85,7 @@ interface DataFlow {
   readonly receiver: readonly ConnectionEntry[]
   readonly rate: number
   /** The queues on the data's way, the tightest first. */
-  readonly way: readonly QueueLoad[]
+  readonly path: readonly QueueLoad[]
   /** The busiest queue on the way back. */
   readonly ackQueue: QueueLoad | undefined
   readonly hasEnded: boolean
@@ -115,7 +115,7 @@ const perRttText = ({ sender }: DataFlow, read: (one: ConnectionEntry) => number
   `${bytesText(timeWeightedMean(sender, read))} in each round trip of ${usText(timeWeightedMean(sender, one => one.rttUs))}`
 
 export function diagnoseLimit(evidence: LimitEvidence): TcpLimit {
-  const { own, peer = [], queues = [], tunnels = [], faults = [], outline, ways } = evidence
+  const { own, peer = [], queues = [], tunnels = [], faults = [], outline, paths } = evidence
   const isSender =
     counterDelta(own, 'acked') + pendingBytes(own.at(-1)) >=
     counterDelta(own, 'received') + pendingBytes(peer.at(-1))
@@ -141,28 +141,37 @@ export function diagnoseLimit(evidence: LimitEvidence): TcpLimit {
     const delivery = { from: from[0]?.node, to: to[0]?.node, ports: portsOf(from[0], to[0]), bytes, rttUs }
     return known ? knownQueues(known, delivery, outline) : queuesOnPath(during, delivery, outline)
   }
-  const way = buildFlow(sender, receiver, bytes, ways?.data)
-  const [ackQueue] = buildFlow(receiver, sender, 0, ways?.acks)
+  const path = buildFlow(sender, receiver, bytes, paths?.data)
+  const [ackQueue] = buildFlow(receiver, sender, 0, paths?.acks)
   const hasEnded = [own, peer].some(end => end.at(-1)?.state === 'CLOSED')
   const isReported =
-    (outline?.mode !== 'netns' && !ways) ||
+    (outline?.mode !== 'netns' && !paths) ||
     (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
   const hasRates = outline?.links.some(({ impair }) =>
     Object.keys(impair ?? {}).some(key => /(rate|trace)$/.test(key)),
   )
-  const seesQueues = way.length > 0 || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
+  const seesQueues = path.length > 0 || ((outline?.mode ?? 'node') !== 'node' && (!hasRates || isReported))
   const tunnelState = tunnels.length > 0 ? 'loses' : 'delivers'
   const tunnel = mayPassTunnel(outline, own[0]?.node, peer[0]?.node) ? tunnelState : null
-  const unsampledQueue = inferUnsampledQueue(sender, rate, [...way, ackQueue ?? []].flat(), faults, outline)
+  const unsampledQueue = inferUnsampledQueue(sender, rate, [...path, ackQueue ?? []].flat(), faults, outline)
   const lab = { seesQueues, unsampledQueue, isSimulated: outline?.mode === 'sim', tunnel } as const
-  const flow: DataFlow = { sender, receiver, rate, way, ackQueue, hasEnded, hasExactLoads: !!ways, ...lab }
+  const flow: DataFlow = {
+    sender,
+    receiver,
+    rate,
+    path,
+    ackQueue,
+    hasEnded,
+    hasExactLoads: !!paths,
+    ...lab,
+  }
   const isMeasured = toUs > fromUs || !lacksSamples(own, peer)
   const [cause, text, blamed = []] = isMeasured
     ? (explainStall(flow) ??
       explainSlowReader(flow) ??
       (timed === sender ? weighAgainstTunnel(flow, diagnoseSender(flow)) : diagnoseReceiver(flow)))
     : (['unknown', 'It is too early to say: there is only one sample'] satisfies LimitFinding)
-  const tightest = blamed[0] ?? way[0]
+  const tightest = blamed[0] ?? path[0]
   const bottleneck = tightest
     ? { node: tightest.samples[0]!.node, link: tightest.samples[0]!.link, name: tightest.name }
     : null
@@ -242,7 +251,7 @@ function explainSlowReader(flow: DataFlow): LimitFinding | null {
 }
 
 function diagnoseReceiver(flow: DataFlow): LimitFinding {
-  const [queue] = flow.way
+  const [queue] = flow.path
   if (queue !== undefined && queue.load >= FULL_LOAD && queue.room < GAIN_MIN) return explainLinkRate(flow)
   return [
     'unknown',
@@ -267,7 +276,7 @@ export const fillsPeerWindow = (one: TcpSample, rate: number): boolean =>
     (one.cwnd > one.peerWindow ? 0.4 : 0.75) * one.peerWindow
 
 function diagnoseSender(flow: DataFlow): LimitFinding {
-  const { sender, rate, way } = flow
+  const { sender, rate, path } = flow
   const starved = timeWeightedMean(sender, one => isSendBufferEmpty(one) && !one.isBufferFull)
   const fillsBuffer = timeWeightedMean(sender, fillsSendBuffer) > 0.5
   if (starved >= 0.3 && !fillsBuffer) return explainStarvation(flow, starved)
@@ -289,8 +298,10 @@ function diagnoseSender(flow: DataFlow): LimitFinding {
   const unknown = `No link, loss or window explains its ${bitsText(rate)}${suspect}`
   return (
     explainRandomLoss(flow) ??
-    (hasQueue && isFull(flow.ackQueue) && !isFull(way[0]) ? explainAckRate(flow) : explainCongestion(flow)) ??
-    (hasQueue && way.length === 0 ? explainUnknownRate(flow) : ['unknown', unknown])
+    (hasQueue && isFull(flow.ackQueue) && !isFull(path[0])
+      ? explainAckRate(flow)
+      : explainCongestion(flow)) ??
+    (hasQueue && path.length === 0 ? explainUnknownRate(flow) : ['unknown', unknown])
   )
 }
 
@@ -328,7 +339,7 @@ function weighAgainstTunnel(flow: DataFlow, finding: LimitFinding): LimitFinding
 const isFull = (queue: QueueLoad | undefined): boolean => queue !== undefined && queue.load >= FULL_LOAD
 
 /** The factor by which the flow could grow before a link holds it at its fair share. */
-const linkHeadroom = ({ way }: DataFlow): number => Math.min(...way.map(({ room }) => room))
+const linkHeadroom = ({ path }: DataFlow): number => Math.min(...path.map(({ room }) => room))
 
 /** The factor by which the congestion window could grow before the peer's window or the send buffer holds it. */
 function windowHeadroom({ sender }: DataFlow): number {
@@ -338,8 +349,8 @@ function windowHeadroom({ sender }: DataFlow): number {
 }
 
 /** The factor by which the round trip would shrink without the queues. */
-function rttInflation({ sender, way, ackQueue }: DataFlow): number {
-  const queues = [...way, ackQueue ?? []].flat()
+function rttInflation({ sender, path, ackQueue }: DataFlow): number {
+  const queues = [...path, ackQueue ?? []].flat()
   const waitUs = queues.reduce((sum, one) => sum + one.waitUs, 0)
   const standingUs = queues.reduce((sum, one) => sum + one.leastWaitUs, 0)
   const rttUs = timeWeightedMean(sender, one => one.rttUs)
@@ -354,14 +365,14 @@ function rttInflation({ sender, way, ackQueue }: DataFlow): number {
  * cause the flow grows to its fair share. Faster links shorten its round trip.
  */
 function weighAgainstLinks(flow: DataFlow, own: LimitFinding, linkGain = rttInflation(flow)): LimitFinding {
-  const { way, ackQueue } = flow
+  const { path, ackQueue } = flow
   const ownGain = linkHeadroom(flow)
   // Other flows refill the queue of a faster link, so only a part of its gain is certain.
   const likelyGain = 1 + 0.6 * (linkGain - 1)
   if (ownGain >= Math.max(GAIN_MIN, likelyGain)) return own
   if (likelyGain >= GAIN_MIN)
-    return (ackQueue?.waitUs ?? 0) > (way[0]?.waitUs ?? 0) ? explainAckRate(flow) : explainLinkRate(flow)
-  const tightest = way.find(({ room }) => room === ownGain)!
+    return (ackQueue?.waitUs ?? 0) > (path[0]?.waitUs ?? 0) ? explainAckRate(flow) : explainLinkRate(flow)
+  const tightest = path.find(({ room }) => room === ownGain)!
   if (flow.hasExactLoads && tightest.load >= SATURATED) return explainLinkRate(flow)
   return [
     'unknown',
@@ -419,12 +430,12 @@ function explainRoundTrip(flow: DataFlow): LimitFinding {
 
 /** Explains retransmissions, unless the queues on the way have caused most of them. */
 function explainRandomLoss(flow: DataFlow): LimitFinding | null {
-  const { sender, way } = flow
+  const { sender, path } = flow
   const last = sender.at(-1)!
   const losses = sender.filter((one, at) => one.retransmits > (sender[at - 1] ?? one).retransmits)
   // Moments count, not segments: one overflow after slow start outnumbers a minute of random losses.
   const overflows = losses.filter(({ us, rttUs }) =>
-    way.some(({ dropsUs }) => dropsUs.some(dropUs => Math.abs(us - dropUs) < 2 * rttUs + 200_000)),
+    path.some(({ dropsUs }) => dropsUs.some(dropUs => Math.abs(us - dropUs) < 2 * rttUs + 200_000)),
   )
   // Far below its fair share, a flow suffers more from a few random losses than from the overflows.
   const excused = linkHeadroom(flow) > 2 && losses.length - overflows.length > 2 ? 0.75 : 0.5
@@ -439,11 +450,11 @@ function explainRandomLoss(flow: DataFlow): LimitFinding | null {
 
 /** Explains a congestion window that random loss has not lately reduced. */
 function explainCongestion(flow: DataFlow): LimitFinding | null {
-  const { sender, way } = flow
-  const [queue] = way
+  const { sender, path } = flow
+  const [queue] = path
   const last = sender.at(-1)!
   const window = perRttText(flow, one => one.cwnd)
-  const hasOverflowed = way.some(({ dropsUs }) => dropsUs.length > 0)
+  const hasOverflowed = path.some(({ dropsUs }) => dropsUs.length > 0)
   const earlierLoss: LimitFinding = [
     'loss',
     `${limitText('Earlier loss', flow)}: ${last.congestion} allows only ${window}`,
@@ -486,9 +497,9 @@ function explainAckRate(flow: DataFlow): LimitFinding {
 }
 
 function explainLinkRate(flow: DataFlow): LimitFinding {
-  const { way } = flow
+  const { path } = flow
   const isLimiting = (one: QueueLoad): boolean => isFull(one) || one.dropsUs.length > 0
-  const queue = way.find(isLimiting) ?? way[0]!
+  const queue = path.find(isLimiting) ?? path[0]!
   const { name, samples, carried, load, waitUs } = queue
   if (load < LOAD_MIN)
     return [
@@ -503,7 +514,7 @@ function explainLinkRate(flow: DataFlow): LimitFinding {
     load >= FULL_LOAD
       ? `is full at ${formatQueueRate(queue)}${shared}`
       : `is full only in bursts (${percent(load)} on average)`
-  const next = way.filter(one => one !== queue && one.room < 2.5 * Math.max(1, queue.room))
+  const next = path.filter(one => one !== queue && one.room < 2.5 * Math.max(1, queue.room))
   const also =
     next.length === 0 ? '' : `. It has little room on ${next.map(one => one.name).join(' and ')} either`
   return [

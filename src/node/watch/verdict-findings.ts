@@ -17,7 +17,7 @@ export class VerdictFindings {
   }
 
   /** @param isLast - show every count that has changed */
-  news(verdict: Verdict, isLast = false): Omit<FindingEntry, 'type' | 'us'>[] {
+  newFindings(verdict: Verdict, isLast = false): Omit<FindingEntry, 'type' | 'us'>[] {
     const { failures, warnings } = judgeVerdict(verdict, this.rules)
     return [...failures, ...warnings].flatMap(deviation => {
       const shownCount = this.shownCounts.get(deviationKey(deviation)) ?? 0

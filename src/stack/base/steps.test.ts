@@ -16,7 +16,7 @@ it('sorts as Array.sort does, equal items in their order', () => {
 it('slow computations take turns, one step in each, and a cancelled one cleans up', async () => {
   let now = 0
   const timers = new Timers(() => {})
-  const pacer = Pacer.of({ clock: { now: () => now as Instant } as Clock, timers })
+  const pacer = Pacer.forNode({ clock: { now: () => now as Instant } as Clock, timers })
   let done = ''
   function* slow(name: string): Steps<string> {
     try {

@@ -44,7 +44,7 @@ export class Pacer {
     this.time = time
   }
 
-  static of(time: Time): Pacer {
+  static forNode(time: Time): Pacer {
     return Pacer.byTimers.getOrInsertComputed(time.timers, () => new Pacer(time))
   }
 

@@ -35,18 +35,18 @@ class Flow {
   private readonly queues: readonly AnyQueue[]
   /** A close sends the end of the data by itself, and discards what was received. */
   private readonly types: readonly number[]
-  private readonly keeper: ModuleSupervisor | null
-  private readonly inHand: Mblk | null
-  private readonly inHandBytes: number
+  private readonly supervisor: ModuleSupervisor | null
+  private readonly current: Mblk | null
+  private readonly currentBytes: number
 
   /** @param isEnding - only the data in the direction of `q` counts */
   constructor(q: AnyQueue, isEnding: boolean) {
     this.queues = isEnding ? [q] : [q, q.other]
     this.types = isEnding ? [M_DATA] : [M_DATA, M_PROTO]
-    this.keeper = q.keeper as ModuleSupervisor | null
-    this.inHand = currentMessage(this.keeper)
-    this.inHandBytes =
-      this.inHand !== null && this.types.includes(this.inHand.type) ? intactChainBytes(this.inHand) : 0
+    this.supervisor = q.keeper as ModuleSupervisor | null
+    this.current = currentMessage(this.supervisor)
+    this.currentBytes =
+      this.current !== null && this.types.includes(this.current.type) ? intactChainBytes(this.current) : 0
   }
 
   get queuedBytes(): number {
@@ -58,7 +58,7 @@ class Flow {
   }
 
   private get balances(): number[] {
-    return this.queues.flatMap(q => this.types.map(type => this.keeper?.balance(q, type) ?? 0))
+    return this.queues.flatMap(q => this.types.map(type => this.supervisor?.balance(q, type) ?? 0))
   }
 
   /** Bytes received less bytes sent. It falls whenever the module passes data on. */
@@ -69,13 +69,13 @@ class Flow {
   /** A surplus in one direction, or of one type, does not make up for a debt in another. */
   get owedBytes(): number {
     const bytes = this.balances.reduce((sum, one) => sum + Math.max(0, one), 0)
-    return Math.max(0, bytes - this.inHandBytes)
+    return Math.max(0, bytes - this.currentBytes)
   }
 
   /** As {@link owedBytes}, but also for a module that has added bytes. Too unsure for more than a warning. */
   get missingBytes(): number {
-    const bytes = this.queues.reduce((sum, q) => sum + (this.keeper?.missingBytes(q) ?? 0), 0)
-    return Math.max(this.owedBytes, bytes - this.inHandBytes)
+    const bytes = this.queues.reduce((sum, q) => sum + (this.supervisor?.missingBytes(q) ?? 0), 0)
+    return Math.max(this.owedBytes, bytes - this.currentBytes)
   }
 
   /**
@@ -83,16 +83,16 @@ class Flow {
    * count only if they are exactly the missing bytes, since they may as well be a history or a template.
    */
   get keptBytes(): number {
-    const { keeper, queues, types } = this
-    if (keeper === null) return 0
+    const { supervisor, queues, types } = this
+    if (supervisor === null) return 0
     const missing = this.owedBytes - this.queuedBytes
-    const { arena, leaks } = keeper.queue.stream.runtime
+    const { arena, leaks } = supervisor.queue.stream.runtime
     if (missing <= 0 && !leaks.isNeeded) return 0
     let [arrived, allocated] = [0, 0]
     for (const mp of arena.keptMessages()) {
-      if (mp.keeper !== keeper || mp.queued || mp === this.inHand || !types.includes(mp.type)) continue
+      if (mp.keeper !== supervisor || mp.queued || mp === this.current || !types.includes(mp.type)) continue
       if (queues.includes(mp.at as AnyQueue)) arrived += intactChainBytes(mp)
-      else if (mp.at === keeper || mp.at?.isProgram) allocated += intactChainBytes(mp)
+      else if (mp.at === supervisor || mp.at?.isProgram) allocated += intactChainBytes(mp)
     }
     return arrived + allocated === missing ? missing : arrived
   }
@@ -104,7 +104,7 @@ class Flow {
 
   /** The visible bytes, and the hidden ones too while the module waits for a timer. */
   get heldBytes(): number {
-    return Math.max(this.visibleBytes, this.keeper?.awaitsTimer ? this.owedBytes : 0)
+    return Math.max(this.visibleBytes, this.supervisor?.awaitsTimer ? this.owedBytes : 0)
   }
 }
 

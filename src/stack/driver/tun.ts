@@ -218,7 +218,7 @@ export class Tun {
   }
 
   /** Reports a change of the interface upstream. Call it from the event loop, since it runs the stack. */
-  follow(state: InterfaceState): void {
+  onStateChange(state: InterfaceState): void {
     const hasChanged = state.isUsable !== this.seen?.isUsable || state.mtu !== this.options.mtu
     this.applyState(state)
     if (!hasChanged) return
@@ -227,7 +227,7 @@ export class Tun {
   }
 
   /** As {@link follow}, for an interface that is gone. A packet socket would notice that only at its next write. */
-  removed(): void {
+  onRemoved(): void {
     this.fail(this.writeQueue, ENODEV)
     this.host.onReady(this.writeQueue)
   }

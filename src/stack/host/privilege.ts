@@ -32,7 +32,7 @@ export interface Privileges {
   /** Whether this process is outside the initial user namespace. Its capabilities then apply only within its own. */
   readonly inUserNamespace: boolean
   /** The kernel setting that keeps an ordinary user from `unshare -Urn`; '' if none is found. */
-  readonly userNamespacesBarredBy: string
+  readonly userNamespacesBlockedBy: string
   readonly tun: TunNode
   /** First C compiler in PATH, or null. */
   readonly compiler: string | null
@@ -154,7 +154,7 @@ export function readPrivileges(): Privileges {
     uid: process.geteuid?.() ?? -1,
     capabilities: parseCapabilities(readText('/proc/self/status')),
     inUserNamespace: isOwnUserNamespace(readText('/proc/self/uid_map')),
-    userNamespacesBarredBy: userNamespaceRestriction(),
+    userNamespacesBlockedBy: userNamespaceRestriction(),
     tun: inspectTunNode(),
     compiler: findProgram(['cc', 'gcc', 'clang']),
   }

@@ -48,7 +48,7 @@ export interface Channel {
   /** Whether too much text is queued. If so, stop reading requests that get a text reply. */
   readonly isTextFull: boolean
   /** Whether the other process ended in the middle of a frame. Valid once the channel has ended. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
   /** Bytes queued for sending, including headers. */
   readonly waitingBytes: number
   /** Queues a frame, to be sent by the next service call. @param mp - consumed: the body */

@@ -98,7 +98,8 @@ class Client implements IpcClient, ExitFlusher {
     this.closeStreams()
     this.loop.run()
     // Wait while the node accepts the remaining data of gracefully closed streams.
-    for (const deadline = new FlushDeadline(); deadline.shouldWait(this.left); this.loop.run()) await delay(1)
+    for (const deadline = new FlushDeadline(); deadline.shouldWait(this.remaining); this.loop.run())
+      await delay(1)
     // The caller may be `onDown` or a listener, within a turn. No other turn can run until that has ended.
     await Promise.resolve()
     unregisterExitFlush(this)
@@ -121,7 +122,7 @@ class Client implements IpcClient, ExitFlusher {
     channel.serve()
   }
 
-  get left(): number {
+  get remaining(): number {
     return this.channel.waitingBytes + this.port.streamCount
   }
 

@@ -9,10 +9,10 @@ const STEPS = 4
 
 /** The data that all streams of a port together may have in flight beyond their first credit. */
 export class CreditBudget {
-  left: number
+  remaining: number
 
   constructor(bytes: number) {
-    this.left = bytes
+    this.remaining = bytes
   }
 }
 
@@ -35,11 +35,11 @@ export class CreditGranter {
   consume(cost: number, mayGrow: boolean): number {
     this.consumed += cost
     if (this.consumed * STEPS < this.window) return 0
-    const more = mayGrow ? Math.min(this.window, CREDIT_BYTES - this.window, this.budget.left) : 0
+    const more = mayGrow ? Math.min(this.window, CREDIT_BYTES - this.window, this.budget.remaining) : 0
     const given = this.consumed + more
     this.consumed = 0
     this.window += more
-    this.budget.left -= more
+    this.budget.remaining -= more
     return given
   }
 
@@ -53,7 +53,7 @@ export class CreditGranter {
 
   /** Returns the stream's extra credit to the shared budget. Idempotent. */
   close(): void {
-    this.budget.left += this.window - FIRST_CREDIT_BYTES
+    this.budget.remaining += this.window - FIRST_CREDIT_BYTES
     this.window = FIRST_CREDIT_BYTES
   }
 }

@@ -13,7 +13,7 @@ export interface ExitFlusher {
   /** Closes all streams and sends as much as possible now. Used at process exit, when no event loop reports input. */
   leave(): void
   /** Amount still to be flushed. Decreases as the node accepts data, down to 0. */
-  readonly left: number
+  readonly remaining: number
 }
 
 /** Decides when to give up flushing, by `STALL_MS` and `TOTAL_MS_MAX`. */
@@ -57,7 +57,7 @@ function flushAllAtExit(): void {
   const cell = new Int32Array(new SharedArrayBuffer(4))
   for (const flusher of flushers) {
     flusher.leave()
-    for (const deadline = new FlushDeadline(); deadline.shouldWait(flusher.left); flusher.leave())
+    for (const deadline = new FlushDeadline(); deadline.shouldWait(flusher.remaining); flusher.leave())
       Atomics.wait(cell, 0, 0, POLL_MS)
   }
 }

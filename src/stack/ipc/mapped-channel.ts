@@ -113,7 +113,7 @@ export class MappedChannel implements Channel, ChannelUser {
   private closed = false
   private paused = false
   private wasFull = false
-  isCut = false
+  isTruncated = false
   private inspect = 0
   private isPolling = false
   /** Whether a poll has found nothing since the last entry arrived. */
@@ -276,7 +276,7 @@ export class MappedChannel implements Channel, ChannelUser {
     for (;;) {
       if (writer.freeEntries <= 0) {
         if (writer.publish()) this.ringDoorbell()
-        if (writer.await()) return
+        if (writer.requestWakeUp()) return
       }
       // Block returns and credit must not wait behind a blocked body.
       const number = side.nextReturn()
@@ -452,7 +452,7 @@ export class MappedChannel implements Channel, ChannelUser {
 
   private release(): void {
     this.closed = true
-    this.isCut = this.body !== null
+    this.isTruncated = this.body !== null
     this.q.stream.runtime.timers.cancel(this.retry)
     this.doorbell.close()
     this.queue.clear()

@@ -47,7 +47,7 @@ export class MappedClientSide implements BlockSide, SendMemory {
   /** Do not read on after the node is gone: the blocks are the node's, and it may have reused them. */
   readonly canReadAfterExit = false
 
-  takes(bp: Mblk): boolean {
+  canSendInPlace(bp: Mblk): boolean {
     const { dblk } = bp
     return dblk.bytes === this.arena.bytes && (dblk.sizeClass !== null || dblk.freeRoutine === this.release)
   }

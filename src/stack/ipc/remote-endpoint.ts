@@ -235,7 +235,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     const { memory } = this.port
     let before = mp
     for (let bp = mp.cont; bp !== null; bp = before.cont) {
-      if (memory.takes(bp)) {
+      if (memory.canSendInPlace(bp)) {
         before = bp
         continue
       }

@@ -51,11 +51,11 @@ describe('ipc/ring', () => {
 
   it('a writer that waits for room is to be woken when there is some', () => {
     const { writer, reader } = make()
-    expect(writer.await()).toBe(false)
+    expect(writer.requestWakeUp()).toBe(false)
     for (let i = 0; i < RING_ENTRIES; i++) writer.next()
     writer.publish()
     expect(writer.freeEntries).toBe(0)
-    expect(writer.await()).toBe(true)
+    expect(writer.requestWakeUp()).toBe(true)
     reader.next()
     expect(reader.release()).toBe(true)
     reader.next()

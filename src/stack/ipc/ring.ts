@@ -72,7 +72,7 @@ export class RingWriter extends Ring {
   }
 
   /** Asks the reader to ring the bell when there is room. @returns false if there already is */
-  await(): boolean {
+  requestWakeUp(): boolean {
     this.store(WAITING, 1)
     if (this.freeEntries <= 0) return true
     this.store(WAITING, 0)

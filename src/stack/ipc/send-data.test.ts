@@ -45,7 +45,7 @@ describe('ipc/send-data', () => {
   it('memory that the other end does not have is copied as far as there are blocks, and none waits in line without one', () => {
     arena = new Arena({ sizeBytes: 1024 * 1024 })
     const cutter = new BodySplitter({
-      takes: bp => bp.bytes === arena.bytes,
+      canSendInPlace: bp => bp.bytes === arena.bytes,
       copyFront: bp => (arena.spares(1_000) ? copyPart(arena, bp) : null),
       shareBytes: Infinity,
       sharedBytes: () => 0,

@@ -7,7 +7,7 @@ import { BODY_BYTES_MAX, costOf } from './protocol.ts'
 /** The memory from which a process may send. */
 export interface SendMemory {
   /** Whether the channel can send the block without copying. */
-  takes(bp: Mblk): boolean
+  canSendInPlace(bp: Mblk): boolean
   /**
    * Copies the start of a block that the channel cannot send as it is.
    * @param bp - borrowed; the copied bytes are trimmed from it
@@ -22,7 +22,7 @@ export interface SendMemory {
 
 /** A socket can send from any memory. */
 export const ANY_MEMORY: SendMemory = {
-  takes: () => true,
+  canSendInPlace: () => true,
   copyFront: () => null,
   shareBytes: Infinity,
   sharedBytes: () => 0,
@@ -52,7 +52,7 @@ export class BodySplitter {
     this.rest = mp
     let end: Mblk | null = mp
     let last: Mblk | null = null
-    for (; end !== null && this.memory.takes(end); end = end.cont) last = end
+    for (; end !== null && this.memory.canSendInPlace(end); end = end.cont) last = end
     if (last === null) return this.copy(mp, most)
     if (end === null) return this.split(mp, most)
     // The blocks after it are copied when their turn comes.

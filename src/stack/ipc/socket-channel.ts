@@ -93,7 +93,7 @@ export class SocketChannel implements Channel {
   /** The other process closed its end. Nothing more can be sent, and polling no longer reports its remaining data. */
   private isPeerClosed = false
   private wasFull = false
-  isCut = false
+  isTruncated = false
 
   /**
    * @param fd - a connected socket, which the channel takes over
@@ -428,7 +428,7 @@ export class SocketChannel implements Channel {
 
   private release(): void {
     this.closed = true
-    this.isCut = this.reader.isMidFrame
+    this.isTruncated = this.reader.isMidFrame
     this.runtime.timers.cancel(this.retry)
     this.shim.detach(this.port)
     this.queue.clear()

@@ -53,7 +53,7 @@ const LATE_SEND = 'it works only until your function returns; to send to the pee
 /** Progress of one direction. */
 interface Flow extends UnusedBytes {
   /** Bytes that the module has consumed since its last output. */
-  absorbed: number
+  consumed: number
   /** The converter was called with `isLast`. */
   sawLast: boolean
   isEnded: boolean
@@ -64,7 +64,7 @@ interface Flow extends UnusedBytes {
 const newFlow = (): Flow => ({
   unused: EMPTY,
   spareBytes: 0,
-  absorbed: 0,
+  consumed: 0,
   sawLast: false,
   isEnded: false,
   output: null,
@@ -161,7 +161,7 @@ export class ConnectionInstance<S> {
     const { read, progress } = this
     const next = this.isReloaded(read) ? (read.next!.state as ConnectionInstance<S>) : null
     const isInherited = next !== null && (next.state === this.state || next.definition.open.length > 1)
-    return isInherited || progress.hasFailed ? 0 : progress.up.absorbed + progress.down.absorbed
+    return isInherited || progress.hasFailed ? 0 : progress.up.consumed + progress.down.consumed
   }
 
   /** Makes written data wait for the service procedure, which then finds the end behind it. For `socket.end(data)`. @internal */
@@ -399,7 +399,7 @@ export class ConnectionInstance<S> {
           )
         flow.unused = used === bytes.length ? EMPTY : bytes.subarray(used)
         this.counters[`${direction}-in`] += used
-        flow.absorbed += used
+        flow.consumed += used
       } while (used > 0 && flow.unused.length > 0 && !q.isRead && !this.progress.hasFailed)
     })
     return used > 0 && !this.progress.hasFailed
@@ -420,7 +420,7 @@ export class ConnectionInstance<S> {
     } finally {
       flow.output = outer
     }
-    if (output.length > 0) flow.absorbed = 0
+    if (output.length > 0) flow.consumed = 0
     if (q.isRead) this.send(q, output)
     else this.sendToPeer()
   }

@@ -120,7 +120,7 @@ export class CallerGate {
   /** The addresses of the members that only a name server knows. */
   private readonly resolved = new Map<string, readonly string[]>()
   /** The server's list together with the node's. */
-  private mergedList: { readonly usual: readonly string[]; readonly all: readonly string[] } | null = null
+  private mergedList: { readonly defaults: readonly string[]; readonly all: readonly string[] } | null = null
   private lookedUpAt = Number.NEGATIVE_INFINITY
 
   constructor(host: SocketHost, options: CallerGateOptions) {
@@ -132,7 +132,7 @@ export class CallerGate {
    * Logs a refusal. Ask once for a connection that is admitted, and for each datagram.
    * @returns null if the caller is admitted
    */
-  refusalOf(ends: CallEnds): StackError | null {
+  check(ends: CallEnds): StackError | null {
     return this.checkCaller(ends) ?? this.refusalOfClients(ends.clients ?? NO_CLIENTS)
   }
 
@@ -198,8 +198,8 @@ export class CallerGate {
     if (own === 'anyone' || own?.includes(DEFAULT_CALLERS) === false) return own
     const defaults = trustOf(runtime) === null ? (nodeCallers.get(runtime)?.from() ?? NO_CALLERS) : 'anyone'
     if (own === undefined || defaults === 'anyone') return defaults
-    if (this.mergedList?.usual !== defaults)
-      this.mergedList = { usual: defaults, all: [...own.filter(one => one !== DEFAULT_CALLERS), ...defaults] }
+    if (this.mergedList?.defaults !== defaults)
+      this.mergedList = { defaults, all: [...own.filter(one => one !== DEFAULT_CALLERS), ...defaults] }
     return this.mergedList.all
   }
 

@@ -29,7 +29,7 @@ let guest: ReturnType<typeof makeSide>
 let gateway: typeof guest
 let syns: HeldSyn[]
 const listen = () =>
-  enableForeignAddresses(gateway.stack).listen(syn => syns.push(Object.assign(syn, { onGone: vi.fn() })), {
+  enableForeignAddresses(gateway.stack).listen(syn => syns.push(Object.assign(syn, { onAbort: vi.fn() })), {
     heldMax: 2,
     holdMs: 20_000,
   })
@@ -91,7 +91,7 @@ describe.each([
     syns[0]!.refuse()
     run(30_000)
     expect(client.state).toBe('ESTABLISHED')
-    expect(syns[0]!.onGone).not.toHaveBeenCalled()
+    expect(syns[0]!.onAbort).not.toHaveBeenCalled()
   })
 
   it('accepts no valid cookie of another listener', () => {
@@ -144,7 +144,7 @@ describe.each([
     guest.sent.length = 0
     run(10_000)
     expect([waiting.state, connect().state]).toEqual(['SYN-SENT', 'SYN-SENT'])
-    expect(syns.map(({ onGone }) => vi.mocked(onGone!).mock.calls.length)).toEqual([0, 1, 0])
+    expect(syns.map(({ onAbort }) => vi.mocked(onAbort!).mock.calls.length)).toEqual([0, 1, 0])
   })
 
   it.each<[string, (syn: HeldSyn) => unknown]>([
@@ -162,7 +162,7 @@ describe.each([
   ])('reports an abandoned attempt that %s', (_, happen) => {
     connect({ localPort: 5_000 }).close()
     happen(syns[0]!)
-    expect(syns[0]!.onGone).toHaveBeenCalledOnce()
+    expect(syns[0]!.onAbort).toHaveBeenCalledOnce()
     expect(accept(syns[0]!)).toBeUndefined()
   })
 

@@ -68,7 +68,7 @@ export class CopyOrigins {
   }
 
   /** @returns null for a row that counts no copies */
-  of(key: RowKey): CopyOrigin | null {
+  get(key: RowKey): CopyOrigin | null {
     const text = key.join('\n')
     const origin = this.cache.get(text) ?? this.find(key)
     this.cache.set(text, origin)

@@ -48,7 +48,7 @@ export interface PlacedLabel extends CentredBox {
   /** The direction from its link to it. */
   readonly side: CanvasPoint
   /** A line from the link, if there was no room beside it. */
-  readonly pointer: CanvasLine[]
+  readonly leader: CanvasLine[]
   readonly cost: number
 }
 
@@ -75,7 +75,7 @@ function* positionsAround(
         height: size.height,
         side,
         cost,
-        pointer: further === 0 ? [] : [{ from, to }],
+        leader: further === 0 ? [] : [{ from, to }],
       }
     }
 }
@@ -116,7 +116,7 @@ export function placeLabel(
         ('from' in owner && crosses(owner, placement))
       )
         cost += CROSSED_COST
-      if (placement.pointer.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
+      if (placement.leader.some(line => boxes.some(box => crosses(line, box)))) cost += CROSSED_COST
       if (best === null || cost < best.cost) best = { ...placement, cost }
       if (cost === 0) return best
     }

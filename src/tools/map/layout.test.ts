@@ -49,8 +49,8 @@ const LABS: Readonly<Record<string, Outline>> = {
 
 describe('the layout of the map', () => {
   it.each(Object.keys(LABS))('has every node in the picture, and none on another: %s', name => {
-    const { places, tile, width, height, cables } = layOutMap(LABS[name]!, 1.5)
-    const all = LABS[name]!.nodes.map(node => places.get(nodeId(node.name))!)
+    const { positions, tile, width, height, cables } = layOutMap(LABS[name]!, 1.5)
+    const all = LABS[name]!.nodes.map(node => positions.get(nodeId(node.name))!)
     const inside = all.filter(
       ({ x, y }) =>
         Math.abs(x - width / 2) <= (width - tile.width) / 2 &&
@@ -77,10 +77,10 @@ describe('the layout of the map', () => {
   it.each(['four switches with 25 nodes each', 'three such switches and a router'])(
     'keeps the links between racks in the aisle: %s',
     name => {
-      const { places, cables } = layOutMap(LABS[name]!, 1.5)
+      const { positions, cables } = layOutMap(LABS[name]!, 1.5)
       const isLeaf = (id: string): boolean => /s\dn/.test(id)
       const ys = cables.filter(({ id }) => !isLeaf(id)).flatMap(({ from, to }) => [from.y, to.y])
-      const inAisle = [...places].filter(
+      const inAisle = [...positions].filter(
         ([id, { y }]) => isLeaf(id) && y > Math.min(...ys) && y < Math.max(...ys),
       )
       expect(inAisle).toEqual([])
@@ -101,10 +101,10 @@ describe('the layout of the map', () => {
   })
 })
 
-function expectApart({ places, labels, tile, segment, width, height }: MapLayout): void {
+function expectApart({ positions, labels, tile, segment, width, height }: MapLayout): void {
   const boxes: CentredBox[] = [
     ...labels.values(),
-    ...[...places].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
+    ...[...positions].map(([id, at]) => ({ ...at, ...(id.startsWith('node') ? tile : segment) })),
   ]
   const sides = boxes.map(
     box =>
@@ -155,6 +155,6 @@ describe('the labels of the map', () => {
   ])('are readable in the panel of a laptop: %s', (_, links) => {
     const layout = layOutMap(outlineOf(links), 1.5, roomsOf(links, 70, 39))
     expect(fitScale(layout, { width: 560, height: 400 })).toBeGreaterThan(0.85)
-    expect([...layout.labels.values()].flatMap(({ pointer }) => pointer)).toEqual([])
+    expect([...layout.labels.values()].flatMap(({ leader }) => leader)).toEqual([])
   })
 })

@@ -64,7 +64,7 @@ export interface Cable {
 export interface MapLayout extends CanvasSize, MapMeasures {
   readonly isCompact: boolean
   /** Middles of the nodes and segments, by {@link nodeId} and {@link linkId}. */
-  readonly places: ReadonlyMap<string, CanvasPoint>
+  readonly positions: ReadonlyMap<string, CanvasPoint>
   readonly cables: readonly Cable[]
   /** The bars and the spine of each rack, by the id of its hub. */
   readonly trunks: ReadonlyMap<string, readonly CanvasLine[]>
@@ -235,11 +235,11 @@ function bestLayout(plans: readonly FloorPlan[], aspect: number, rooms: LabelSiz
     ...plan.measures,
     width: Math.ceil(bounds.width) + 2 * MARGIN,
     height: Math.ceil(bounds.height) + 2 * MARGIN,
-    places: new Map([...places].map(([id, position]) => [id, moved(position)])),
+    positions: new Map([...places].map(([id, position]) => [id, moved(position)])),
     cables: cables.map(cable => ({ ...cable, ...movedLine(cable), middle: moved(cable.middle) })),
     trunks: new Map(trunks.map(([id, lines]) => [id, lines.map(movedLine)])),
     labels: new Map(
-      [...labels].map(([id, one]) => [id, { ...one, ...moved(one), pointer: one.pointer.map(movedLine) }]),
+      [...labels].map(([id, one]) => [id, { ...one, ...moved(one), leader: one.leader.map(movedLine) }]),
     ),
     withLabelSizes: labelSizes => bestLayout([plan], aspect, labelSizes),
   }
@@ -290,13 +290,13 @@ function drawPlan(
     if (owner === undefined || size.height === 0) continue
     const label = placeLabel(owner, size, { boxes, lines, frame })
     // A label with a pointer comes last, or it would take the place beside another link.
-    if (label.pointer.length > 0 && turn < rooms.size) {
+    if (label.leader.length > 0 && turn < rooms.size) {
       waiting.push([id, size])
       continue
     }
     labels.set(id, label)
     boxes.push({ x: label.x, y: label.y, width: size.width + MARGIN, height: size.height + MARGIN })
-    lines.push(...label.pointer)
+    lines.push(...label.leader)
     cost += label.cost
     if (cost > costMax) break
   }

@@ -93,7 +93,7 @@ function drawSeries(
   const { x, y, style, shift, row, cap } = setting
   const points = pointsOf(series, plot.figure)
   const unknown = series.unknown.get(plot.figure) ?? new Set()
-  const isOwn = series.beside === null
+  const isOwn = series.sourceFile === null
   const colour = COLOURS[style % COLOURS.length]!
   const up = (value: number): number => Math.min(AREA.bottom, y.position(value))
   const shape = (left: number, top: number): string =>
@@ -156,11 +156,13 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
   const hasFlows = plot.kind === 'link' || new Set(series.map(({ flow }) => flow).filter(Boolean)).size > 1
   const names = series.map(({ values, flow }) => `${values} ${hasFlows || values === '' ? flow : ''}`.trim())
   const legend = series.map(
-    ({ beside }, row) => [names[row], beside].filter(Boolean).join(', ') || 'measured',
+    ({ sourceFile }, row) => [names[row], sourceFile].filter(Boolean).join(', ') || 'measured',
   )
   const rendered = series.map((one, row) => {
     // A series from another file has the colour of the one that it is compared with, unless an earlier file has.
-    const isTaken = series.slice(0, row).some(({ beside }, i) => beside !== null && names[i] === names[row])
+    const isTaken = series
+      .slice(0, row)
+      .some(({ sourceFile }, i) => sourceFile !== null && names[i] === names[row])
     const style = isTaken ? row : names.indexOf(names[row]!)
     return drawSeries(all, plot, one, { x, y, style, row, shift: shifts[row]!, cap })
   })

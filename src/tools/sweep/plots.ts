@@ -12,7 +12,7 @@ export interface SweepSeries {
   readonly values: string
   readonly flow: string
   /** The file that it is from; null for the sweep's own. */
-  readonly beside: string | null
+  readonly sourceFile: string | null
   /** The points of each figure, by the value on the x axis. */
   readonly figures: Map<string, Map<string, RunningMean>>
   /** The values on the x axis at which the verdict of a run has warnings. */
@@ -119,7 +119,7 @@ export class SweepPlots {
   isRedundant(plot: SweepPlot): boolean {
     const { kind, figure } = plot
     const events = (this.flows.get('iperf')?.size ?? 0) + (this.flows.get('flows')?.size ?? 0)
-    if (kind === 'total' && events < 2 && this.seriesOf(plot).every(({ beside }) => beside === null))
+    if (kind === 'total' && events < 2 && this.seriesOf(plot).every(({ sourceFile }) => sourceFile === null))
       return true
     if (figure === 'late') return this.meansOf(plot).every(mean => mean === 0)
     if (figure === 'answered') return !this.unanswered.has(kind)
@@ -129,11 +129,13 @@ export class SweepPlots {
   /** The series with the plot's figure, and those that missed it, so that they are seen to fail. */
   seriesOf({ kind, figure }: Pick<SweepPlot, 'kind' | 'figure'>): SweepSeries[] {
     const all = [...this.series.values()]
-    const started = new Set(all.filter(one => one.kind !== '' && one.beside === null).map(one => one.values))
+    const started = new Set(
+      all.filter(one => one.kind !== '' && one.sourceFile === null).map(one => one.values),
+    )
     return all.filter(one => {
       if (one.kind !== kind) return one.kind === '' && !started.has(one.values)
       if (one.figures.has(figure) || one.unknown.has(figure)) return true
-      return one.beside === null && (one.figures.size === 0 || !OPTIONAL.test(figure))
+      return one.sourceFile === null && (one.figures.size === 0 || !OPTIONAL.test(figure))
     })
   }
 
@@ -203,7 +205,7 @@ export class SweepPlots {
         kind,
         values,
         flow,
-        beside: overlay,
+        sourceFile: overlay,
         figures: new Map(),
         deviating: new Set(),
         unfinished: new Set(),

@@ -7,7 +7,7 @@ import { fieldOf, type SweepRow } from './rows.ts'
 const LINKS_MAX = 4
 
 interface LinkLoad {
-  use: number
+  utilization: number
   /** Packets that were dropped or marked. */
   signals: number
 }
@@ -50,8 +50,8 @@ export class SeriesNames {
       .map(row => String(row['flow']))
     if (names.length > 0) this.lists.set(JSON.stringify(names), names)
     for (const row of links) {
-      const load = this.loads.get(linkName(row)) ?? { use: 0, signals: 0 }
-      load.use += Number(fieldOf(row, 'usePercent') ?? 0)
+      const load = this.loads.get(linkName(row)) ?? { utilization: 0, signals: 0 }
+      load.utilization += Number(fieldOf(row, 'usePercent') ?? 0)
       load.signals += Number(fieldOf(row, 'drops') ?? 0) + Number(fieldOf(row, 'marks') ?? 0)
       this.loads.set(linkName(row), load)
     }
@@ -60,10 +60,10 @@ export class SeriesNames {
   /** The bottlenecks: links that drop or mark, and those that are at least half as busy as the busiest. */
   private choose(): NonNullable<SeriesNames['chosen']> {
     if (this.chosen !== null) return this.chosen
-    const busiest = [...this.loads.values()].reduce((most, { use }) => Math.max(most, use), 0)
+    const busiest = [...this.loads.values()].reduce((most, { utilization }) => Math.max(most, utilization), 0)
     const links = [...this.loads]
-      .filter(([, { use, signals }]) => signals > 0 || use > busiest / 2)
-      .sort(([, a], [, b]) => b.signals - a.signals || b.use - a.use)
+      .filter(([, { utilization, signals }]) => signals > 0 || utilization > busiest / 2)
+      .sort(([, a], [, b]) => b.signals - a.signals || b.utilization - a.utilization)
       .slice(0, LINKS_MAX)
       .map(([name]) => name)
     this.chosen = { links, workloads: commonNames([...this.lists.values()]) }

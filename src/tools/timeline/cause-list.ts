@@ -38,16 +38,16 @@ export const quoted = (faults: readonly FaultCondition[]): string =>
   faults.map(({ fault }) => `"${formatFault(fault)}"`).join(' and ')
 
 export class CauseList {
-  readonly known: KnownEvents
-  readonly back: Lookback
+  readonly events: KnownEvents
+  readonly lookback: Lookback
   readonly causes: Cause[] = []
   private readonly seen: Set<number>
   private readonly explain: (index: number, depth: number) => void
 
   /** @param explain - adds the causes of a cause */
-  constructor(known: KnownEvents, index: number, explain: (index: number, depth: number) => void) {
-    this.known = known
-    this.back = new Lookback(known.table)
+  constructor(events: KnownEvents, index: number, explain: (index: number, depth: number) => void) {
+    this.events = events
+    this.lookback = new Lookback(events.table)
     this.seen = new Set([index])
     this.explain = explain
   }
@@ -57,7 +57,7 @@ export class CauseList {
     if (index < 0 || this.seen.has(index) || depth > DEPTH_MAX || this.causes.length >= CAUSES_MAX)
       return false
     this.seen.add(index)
-    this.causes.push({ event: this.known.describer.describe(index), depth, link, isProved })
+    this.causes.push({ event: this.events.describer.describe(index), depth, link, isProved })
     return true
   }
 
@@ -82,7 +82,7 @@ export class CauseList {
     depth: number,
     mayProve = true,
   ): FaultCondition[] {
-    const { outline, conditions, table } = this.known
+    const { outline, conditions, table } = this.events
     const { first } = table
     const all = conditions.faultsBetween(first + start, first + end)
     if (all.length === 0) return all
@@ -103,7 +103,7 @@ export class CauseList {
 
   /** @returns null unless both events are packets of one connection */
   private portsOf(start: number, end: number): PacketPorts | null {
-    const { table } = this.known
+    const { table } = this.events
     const { kind, subject } = table.columns
     if (kind[start] !== PACKET || kind[end] !== PACKET || subject[start] !== subject[end]) return null
     const head = table.headAt(start)
@@ -112,7 +112,7 @@ export class CauseList {
 
   /** The modules on the way of a lost packet that dropped packets at its time. Faults and ARP have their own events. */
   droppingModules(from: string, to: string, index: number): DroppingModule[] {
-    const { outline, table, samples } = this.known
+    const { outline, table, samples } = this.events
     const us = table.columns.us[index]!
     return interfacesBetween(outline, from, to, this.exitsAround(index, from, to))
       .flatMap(({ node, interfaces }) =>
@@ -129,7 +129,7 @@ export class CauseList {
    * several ways, so for a packet only those of its own connection count.
    */
   private exitsAround(index: number, from: string, to: string): EgressLookup {
-    const { table, lanes } = this.known
+    const { table, lanes } = this.events
     const { us, kind, peer, subject, link } = table.columns
     const isOfPacket = kind[index] === PACKET
     const toLane = lanes.ofNode(to)
@@ -153,7 +153,7 @@ export class CauseList {
    * address goes on beside all else, so its events only set each other off.
    */
   triggerOf(index: number): number {
-    const { table } = this.known
+    const { table } = this.events
     const { lane, us, flags, kind } = table.columns
     const isOfLink = (at: number): boolean =>
       kind[at] === LINK || (kind[at] === PACKET && isNeighbourDiscovery(table.headAt(at)))
@@ -163,6 +163,6 @@ export class CauseList {
       (flags[at]! & (SENT | BARE_ACK)) === 0 &&
       kind[at]! <= FAULT &&
       isOfLink(at) === wanted
-    return this.back.since(index, us[index]! - PROMPT_US, isTrigger)
+    return this.lookback.since(index, us[index]! - PROMPT_US, isTrigger)
   }
 }

@@ -41,19 +41,19 @@ export function computeRelations(
 ): Relation[] {
   const { lane: lanes, from } = table.columns
   const start = Math.min(selected, visible[0] ?? selected)
-  const isTied = new Uint8Array(Math.max(selected, visible.at(-1) ?? selected) - start + 1)
-  const isLaneTied = new Uint8Array(laneCount)
+  const isLinked = new Uint8Array(Math.max(selected, visible.at(-1) ?? selected) - start + 1)
+  const isLaneLinked = new Uint8Array(laneCount)
   const relations = visible.map((): Relation => 'selected')
-  const ties = { lanes, from, start, selected, isTied, isLaneTied }
+  const ties = { lanes, from, start, selected, isLinked, isLaneLinked }
   // The walks lead away from the selected event. All further events of a tied lane are tied, so they need no walk.
   for (const step of [-1, 1]) {
-    isLaneTied.fill(0)[lanes[selected]!] = 1
+    isLaneLinked.fill(0)[lanes[selected]!] = 1
     let index = selected
     for (let at = step === 1 ? 0 : visible.length - 1; at >= 0 && at < visible.length; at += step) {
       const next = visible[at]!
       if ((next - selected) * step <= 0) continue
       index = step === 1 ? linkLater(ties, index, next) : linkEarlier(ties, index, next)
-      relations[at] = isLaneTied[lanes[next]!] === 0 ? 'beside' : step === 1 ? 'after' : 'before'
+      relations[at] = isLaneLinked[lanes[next]!] === 0 ? 'beside' : step === 1 ? 'after' : 'before'
     }
   }
   return relations
@@ -65,24 +65,24 @@ interface CausalLinks {
   readonly from: ArrayLike<number>
   readonly start: number
   readonly selected: number
-  readonly isTied: Uint8Array
-  readonly isLaneTied: Uint8Array
+  readonly isLinked: Uint8Array
+  readonly isLaneLinked: Uint8Array
 }
 
 /** Walks down to `end`, or until its lane is tied. It may pass a million events for one click. @returns the next place */
 function linkEarlier(
-  { lanes, from, start, isTied, isLaneTied }: CausalLinks,
+  { lanes, from, start, isLinked, isLaneLinked }: CausalLinks,
   index: number,
   end: number,
 ): number {
-  if (isLaneTied[lanes[end]!] === 1) return index
+  if (isLaneLinked[lanes[end]!] === 1) return index
   for (const wanted = lanes[end]!; index >= end; index--) {
     const lane = lanes[index]!
-    if ((isTied[index - start]! | isLaneTied[lane]!) === 0) continue
-    isLaneTied[lane] = 1
+    if ((isLinked[index - start]! | isLaneLinked[lane]!) === 0) continue
+    isLaneLinked[lane] = 1
     // An event without a sender has the distance 0. It stands in for its sender, which changes nothing.
     const sender = index - from[index]!
-    if (sender >= start) isTied[sender - start] = 1
+    if (sender >= start) isLinked[sender - start] = 1
     if (lane === wanted) return index - 1
   }
   return index
@@ -90,16 +90,16 @@ function linkEarlier(
 
 /** The same upwards. */
 function linkLater(
-  { lanes, from, start, selected, isTied, isLaneTied }: CausalLinks,
+  { lanes, from, start, selected, isLinked, isLaneLinked }: CausalLinks,
   index: number,
   end: number,
 ): number {
-  if (isLaneTied[lanes[end]!] === 1) return index
+  if (isLaneLinked[lanes[end]!] === 1) return index
   for (const wanted = lanes[end]!; index <= end; index++) {
     const lane = lanes[index]!
     const sender = index - from[index]!
-    if (isLaneTied[lane] === 0 && (sender < selected || isTied[sender - start] === 0)) continue
-    isTied[index - start] = isLaneTied[lane] = 1
+    if (isLaneLinked[lane] === 0 && (sender < selected || isLinked[sender - start] === 0)) continue
+    isLinked[index - start] = isLaneLinked[lane] = 1
     if (lane === wanted) return index + 1
   }
   return index

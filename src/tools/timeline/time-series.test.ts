@@ -7,7 +7,7 @@ it('timeline/time-series: tells drops from marks, and has no row for a value tha
   const series = new TimeSeries({ ...outlineOfNodes(2, ['n1--n2']), mode: 'netns' })
   const rowsAt = (us: number, totals: Pick<RateQueueEntry, 'bytes' | 'dropped' | 'marked'>): string[] =>
     series
-      .linesOf({ type: 'queue', node: 'n1', link: 'n1--n2', us, rate: 1e6, queued: 30, ...totals })
+      .formatRows({ type: 'queue', node: 'n1', link: 'n1--n2', us, rate: 1e6, queued: 30, ...totals })
       .replaceAll(',queue,n1--n2,n1,', ' ')
       .split('\n')
       .filter(row => / (bits_per_second|drops|marks),/.test(row))

@@ -32,7 +32,7 @@ export class TimeSeries {
   }
 
   /** @returns the rows of a sample; '' for any other entry */
-  linesOf(entry: TimelineEntry): string {
+  formatRows(entry: TimelineEntry): string {
     this.startUs ??= entry.us
     if (entry.type === 'queue') return this.rows(entry, 'queue', this.linkOf(entry), this.queueMetrics(entry))
     if (entry.type !== 'connection') return ''

@@ -160,7 +160,7 @@ export class Timeline {
   *seriesCsv(): Generator<string> {
     const series = new TimeSeries(this.outline, this.describer.startUs)
     yield SERIES_HEADER
-    for (const sample of this.connectionLog.allSamples()) yield series.linesOf(sample)
+    for (const sample of this.connectionLog.allSamples()) yield series.formatRows(sample)
   }
 
   /** The id of the first event from a time on, or of the last one up to it; null for none. */

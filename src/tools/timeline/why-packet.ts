@@ -42,7 +42,7 @@ export class PacketCauses {
 
   constructor(list: CauseList, index: number) {
     this.list = list
-    this.table = list.known.table
+    this.table = list.events.table
     this.own = new Set([index])
   }
 
@@ -54,24 +54,24 @@ export class PacketCauses {
   /** Notes the packet that brought the news of a mark to the node of its effect, and why it had to be repeated. */
   noteCarrier(cause: number, effect: number, depth: number): void {
     const { table, list } = this
-    const { back, known } = list
+    const { lookback, events } = list
     const { lane } = table.columns
     // A packet that a router passes on causes none of its steps.
     const isForIt = (at: number): boolean =>
-      [0, lane[effect]].includes(known.lanes.ofAddress(table.headAt(at).destination))
+      [0, lane[effect]].includes(events.lanes.ofAddress(table.headAt(at).destination))
     const isCarrier = (at: number): boolean =>
-      back.isData(at, lane[effect]!, lane[cause]!, 0) &&
-      back.originOf(at, lane[cause]!) > cause &&
+      lookback.isData(at, lane[effect]!, lane[cause]!, 0) &&
+      lookback.originOf(at, lane[cause]!) > cause &&
       isForIt(at)
-    const all = back.all(effect, cause, isCarrier, READ_MAX)
+    const all = lookback.all(effect, cause, isCarrier, READ_MAX)
     const name = table.markAt(cause)?.name ?? ''
-    const named = all.find(at => known.describer.dissectAt(at).step?.test(name))
+    const named = all.find(at => events.describer.dissectAt(at).step?.test(name))
     const carrier = named ?? all[0] ?? -1
     if (!list.note(carrier, depth, 'in a packet to', named !== undefined || all.length === 1)) return
-    const sending = back.originOf(carrier, lane[cause]!)
+    const sending = lookback.originOf(carrier, lane[cause]!)
     if (sending < 0 || !table.has(sending, REPEATED)) return
     const original = this.originalOf(sending, table.headAt(sending))
-    if (original < 0 || !known.describer.isLost(original)) return
+    if (original < 0 || !events.describer.isLost(original)) return
     if (list.note(original, depth + 1, 'repeats', true)) this.noteFaultsOf(original, depth + 2)
   }
 
@@ -83,7 +83,7 @@ export class PacketCauses {
     if (sending < 0 || isRepeated || !this.own.has(index)) return
     const elapsedUs = table.columns.us[index]! - table.columns.us[sending]!
     if (elapsedUs < LATE_US) return
-    const { describer } = list.known
+    const { describer } = list.events
     const faults = list.noteFaults(
       describer.laneAt(sending),
       describer.laneAt(index),
@@ -102,9 +102,9 @@ export class PacketCauses {
 
   private explainSend(index: number, depth: number): void {
     const { table, list } = this
-    const { known } = list
+    const { events } = list
     const isDropped = this.own.has(index) && this.noteWait(index, depth)
-    if (!isDropped && known.describer.isLost(index)) {
+    if (!isDropped && events.describer.isLost(index)) {
       const reason = this.noteLoss(index, depth)
       if (this.own.has(index)) this.pathNotes.push(`It did not reach ${reason}.`)
     }
@@ -136,12 +136,12 @@ export class PacketCauses {
       let request = this.latestPacket(index, 0, reply.hasSameEnds, answers)
       // A node reports its own packets too, as when it finds no neighbour for them.
       if (request < 0 && !reply.hasSameEnds) request = this.latestPacket(index, SENT, false, answers)
-      if (request >= 0) return [request, reply.link, true]
+      if (request >= 0) return [request, reply.verb, true]
     }
     if (head.isBareAck)
       return [this.latestPacket(index, 0, true, at => !table.has(at, BARE_ACK)), 'acknowledges', false]
     const request = follow(call, index)
-    const { step } = list.known.describer.dissectAt(index)
+    const { step } = list.events.describer.dissectAt(index)
     const mark = step === undefined ? -1 : this.markNamed(step, index, request)
     if (mark >= 0) return [mark, 'for the step', true]
     if (request >= 0) return [request, 'answers', true]
@@ -164,7 +164,7 @@ export class PacketCauses {
         name.test(mark.name ?? '') && mark.term === undefined && (sender < 0 || lane[sender] === peer[index])
       )
     }
-    return this.list.back.read(
+    return this.list.lookback.read(
       index,
       after,
       at => lane[at] === lane[index] && kind[at]! < PACKET,
@@ -175,7 +175,7 @@ export class PacketCauses {
 
   /** The mark of one of the node's present roles whose name matches. It may be far older than a search goes. */
   private roleNamed(name: RegExp, index: number): number {
-    const { conditions, describer, table } = this.list.known
+    const { conditions, describer, table } = this.list.events
     const node = describer.laneAt(index)
     const marks = conditions
       .at(table.first + index)
@@ -185,7 +185,7 @@ export class PacketCauses {
 
   /** The event of the lab that started a ping. */
   private programOf(index: number, head: PacketHead): number {
-    const { conditions, describer, lanes, table } = this.list.known
+    const { conditions, describer, lanes, table } = this.list.events
     if (!isPing(head)) return -1
     const [node, peers] = [describer.laneAt(index), [head.destination, lanes.nameOf(head.destination)]]
     const ping = conditions
@@ -196,22 +196,24 @@ export class PacketCauses {
 
   private explainRetransmit(index: number, head: PacketHead, depth: number): void {
     const { table, list } = this
-    const { back, known } = list
+    const { lookback, events } = list
     const original = this.originalOf(index, head)
     const { peer, subject } = table.columns
     if (original < 0) return
     list.pursue(original, depth, 'repeats', true)
     const isLostAnswer = (at: number): boolean =>
-      subject[at] === subject[index] && back.isPacket(at, peer[index]!, SENT) && known.describer.isLost(at)
-    const isLost = known.describer.isLost(original)
-    const lostAck = isLost ? -1 : (back.all(index, original, isLostAnswer).at(-1) ?? -1)
+      subject[at] === subject[index] &&
+      lookback.isPacket(at, peer[index]!, SENT) &&
+      events.describer.isLost(at)
+    const isLost = events.describer.isLost(original)
+    const lostAck = isLost ? -1 : (lookback.all(index, original, isLostAnswer).at(-1) ?? -1)
     const lost = isLost ? original : lostAck
     if (lostAck >= 0) list.note(lostAck, depth, 'without the lost acknowledgment', false)
     if (!this.own.has(index)) return
     if (lost < 0) {
       // Identical copies never count as lost.
       const faults = list.noteFaults(
-        known.describer.laneAt(index),
+        events.describer.laneAt(index),
         this.peerOf(index),
         original,
         index,
@@ -246,12 +248,12 @@ export class PacketCauses {
     const { table, list } = this
     const { lane, kind, subject, us } = table.columns
     const isHeld = (at: number): boolean => table.markAt(at)?.name?.startsWith(HELD_NAME) === true
-    const held = list.back.next(index, us[index]! + PROMPT_US, at => lane[at] === lane[index])
+    const held = list.lookback.next(index, us[index]! + PROMPT_US, at => lane[at] === lane[index])
     if (held < 0 || kind[held] !== LINK || !isHeld(held)) return false
     const isEnd = (at: number): boolean =>
       kind[at] === LINK && lane[at] === lane[index] && subject[at] === subject[held] && !isHeld(at)
-    const end = list.back.next(held, Number.POSITIVE_INFINITY, isEnd)
-    const address = `the hardware address of ${list.known.lanes.nameOf(table.texts.texts[subject[held]!]!)}`
+    const end = list.lookback.next(held, Number.POSITIVE_INFINITY, isEnd)
+    const address = `the hardware address of ${list.events.lanes.nameOf(table.texts.texts[subject[held]!]!)}`
     list.note(held, depth, 'waits, since', true)
     if (end < 0) {
       this.pathNotes.push(`It waits for ${address}.`)
@@ -271,7 +273,7 @@ export class PacketCauses {
   private noteFaultsOf(index: number, depth: number): string {
     const { list } = this
     const faults = list.noteFaults(
-      list.known.describer.laneAt(index),
+      list.events.describer.laneAt(index),
       this.peerOf(index),
       index,
       index,
@@ -284,7 +286,7 @@ export class PacketCauses {
   private noteLoss(index: number, depth: number): string {
     const { list } = this
     const [peer, faults] = [this.peerOf(index), this.noteFaultsOf(index, depth)]
-    const modules = list.droppingModules(list.known.describer.laneAt(index), peer, index)
+    const modules = list.droppingModules(list.events.describer.laneAt(index), peer, index)
     if (modules.length === 0) return `${peer}, ${faults}`
     const drops = modules.map(
       ({ node, stream, module, count }) =>
@@ -296,7 +298,7 @@ export class PacketCauses {
   }
 
   private peerOf(index: number): string {
-    return this.list.known.lanes.names[this.table.columns.peer[index]!]!
+    return this.list.events.lanes.names[this.table.columns.peer[index]!]!
   }
 
   /** The node's latest packet before one that passes a test. @param direction - `SENT`, or 0 for a received one */
@@ -306,10 +308,10 @@ export class PacketCauses {
     hasSameEnds: boolean,
     test: (at: number) => boolean,
   ): number {
-    const { back } = this.list
+    const { lookback } = this.list
     const { lane, subject } = this.table.columns
     const isCandidate = (at: number): boolean =>
-      (!hasSameEnds || subject[at] === subject[index]) && back.isPacket(at, lane[index]!, direction)
-    return back.read(index, -1, isCandidate, test, READ_MAX)
+      (!hasSameEnds || subject[at] === subject[index]) && lookback.isPacket(at, lane[index]!, direction)
+    return lookback.read(index, -1, isCandidate, test, READ_MAX)
   }
 }

@@ -91,7 +91,7 @@ class CauseFinder {
     if (misses !== undefined) return this.explainSilence(index, misses, depth)
     if (kind[index] === LINK) {
       if (!name?.startsWith(HELD_NAME)) return list.pursue(list.triggerOf(index), depth, 'right after', false)
-      const before = list.back.latest(index, -1, at => lane[at] === lane[index])
+      const before = list.lookback.latest(index, -1, at => lane[at] === lane[index])
       if (this.table.has(before, SENT)) list.pursue(before, depth, 'the packet', true)
     } else if (causes.length === 0) this.guessCauses(index, depth)
   }
@@ -133,7 +133,7 @@ class CauseFinder {
   private enclosingCall(index: number): number {
     const { table } = this
     const { lane, kind, us } = table.columns
-    const next = this.list.back.next(index, us[index]! + REPLY_US, at => lane[at] === lane[index])
+    const next = this.list.lookback.next(index, us[index]! + REPLY_US, at => lane[at] === lane[index])
     const reply = kind[next] === CALL ? table.markAt(next) : null
     const start = reply?.name?.startsWith('answer ') ? (reply.causes[0] ?? -1) - table.first : -1
     return start < index ? start : -1
@@ -141,7 +141,7 @@ class CauseFinder {
 
   private explainSilence(index: number, address: string, depth: number): void {
     const { table, list, describer } = this
-    const { back } = list
+    const { lookback } = list
     const { lanes } = this.known
     const { lane, us } = table.columns
     const [own, peer] = [lane[index]!, lanes.ofAddress(address) || lanes.ofNode(address)]
@@ -149,9 +149,9 @@ class CauseFinder {
     if (peer === own) return
     const [node, name] = [lanes.names[own]!, peer === 0 ? address : lanes.names[peer]!]
     const isFromPeer = (at: number): boolean =>
-      back.isData(at, own, peer, 0) && (peer !== 0 || table.headAt(at).source === address)
-    const last = back.latest(index, -1, isFromPeer)
-    const lost = back.all(index, last, at => back.isData(at, peer, own, SENT) && describer.isLost(at))
+      lookback.isData(at, own, peer, 0) && (peer !== 0 || table.headAt(at).source === address)
+    const last = lookback.latest(index, -1, isFromPeer)
+    const lost = lookback.all(index, last, at => lookback.isData(at, peer, own, SENT) && describer.isLost(at))
     const isSilent = last < 0 || lost.length > 0 || us[index]! - us[last]! >= SILENCE_US
     if (isSilent) list.note(last, depth, 'silence since the last packet to', true)
     const link =
@@ -160,7 +160,7 @@ class CauseFinder {
     let faults = list.noteFaults(name, node, last < 0 ? index : last, index, depth)
     if (faults.length === 0) {
       // A peer that has started again may send packets, but not those that the node waits for.
-      const earlier = back.latest(index, -1, at => us[at]! < us[index]! - AFTERMATH_US)
+      const earlier = lookback.latest(index, -1, at => us[at]! < us[index]! - AFTERMATH_US)
       faults = list.noteFaults(name, node, Math.max(0, earlier), index, depth, false)
     }
     if (!isSilent && faults.length === 0) return
@@ -203,6 +203,6 @@ class CauseFinder {
   private earlierWithKey(index: number): number {
     const { subject, kind } = this.table.columns
     if (subject[index] === 0) return -1
-    return this.list.back.latest(index, -1, at => subject[at] === subject[index] && kind[at] !== PACKET)
+    return this.list.lookback.latest(index, -1, at => subject[at] === subject[index] && kind[at] !== PACKET)
   }
 }

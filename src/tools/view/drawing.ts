@@ -41,14 +41,14 @@ export function drawLab(topology: Topology): string {
   const stub = Math.max(0, ...[...rooms.values()].map(size => size.height)) + 44
   const gap = Math.max(24, ...[...rooms.values()].map(size => size.width + 40 - tile.width))
   const measures = { tile, segment: tile, cell, stub, gap }
-  const { width, height, places, cables, trunks, labels } = layOutMap(outline, ASPECT, rooms, measures)
+  const { width, height, positions, cables, trunks, labels } = layOutMap(outline, ASPECT, rooms, measures)
   const wires = [...trunks.values(), ...cables.map(cable => [cable])]
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" style="max-width:100%;height:auto" font-family="Liberation Sans, Arial, sans-serif" font-size="11" text-anchor="middle">
 <title>${escaped(topology.name)}</title>
 <rect width="100%" height="100%" fill="#fff"/>
 ${wires.map(lines => `<path d="${linesPath(lines)}" stroke="#678" stroke-width="2"/>`).join('\n')}
 ${[...labels].map(([id, label]) => labelText(label, texts.get(id)!)).join('\n')}
-${boxes.map(({ id, kind, lines }) => boxText({ ...places.get(id)!, ...tile }, kind, lines)).join('\n')}
+${boxes.map(({ id, kind, lines }) => boxText({ ...positions.get(id)!, ...tile }, kind, lines)).join('\n')}
 </svg>
 `
 }
@@ -76,7 +76,7 @@ const linesText = (lines: readonly string[], x: number, y: number): string =>
 
 function labelText(label: PlacedLabel, lines: readonly string[]): string {
   const { x, y, anchor } = textStart(label, lines.length)
-  const pointer = label.pointer.map(
+  const pointer = label.leader.map(
     line => `<path d="${linesPath([line])}" stroke="#a40" stroke-dasharray="2"/>`,
   )
   return `${pointer.join('')}<g text-anchor="${anchor}" fill="#a40" stroke="#fff" stroke-width="3" paint-order="stroke">${linesText(lines, x, y)}</g>`

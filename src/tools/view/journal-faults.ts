@@ -97,7 +97,7 @@ export class JournalFaults {
   }
 
   /** @returns the faults since the last call */
-  news(nowUs: number): FaultEntry[] {
+  poll(nowUs: number): FaultEntry[] {
     const written = this.newEntries().flatMap(entry => {
       const us = ('us' in entry ? entry.us : undefined) ?? nowUs
       if (entry.kind === 'process') return this.nodeFaults('start', entry.node, us)

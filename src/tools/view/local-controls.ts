@@ -49,8 +49,8 @@ export class LocalControls implements LabControls {
   async happen(what: string): Promise<string[]> {
     checkLabEvent(this.features, this.capabilities, what)
     const { live } = this.lab
-    const { event, words } = readFault(this.features, what, live.topology)
-    await live.happen(words)
+    const { event, text } = readFault(this.features, what, live.topology)
+    await live.happen(text)
     live.watch.report()
     return faultWarnings(live.topology, event, live.faultState())
   }
@@ -62,7 +62,7 @@ export class LocalControls implements LabControls {
   }
 
   lookAtPlumbing(node: string): void {
-    this.running?.live.watch.lookAtPlumbing(node)
+    this.running?.live.watch.inspectPlumbing(node)
   }
 
   async plumb(change: PlumbingChange): Promise<string[]> {

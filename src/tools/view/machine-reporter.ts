@@ -40,7 +40,7 @@ export class MachineReporter {
     this.feed = new NamespaceFeed(lab, () => ({ take: this.take, release: this.release }))
   }
 
-  async answer({ version, entries: wanted }: ReportRequest): Promise<MachineReport> {
+  async handleRequest({ version, entries: wanted }: ReportRequest): Promise<MachineReport> {
     if (version !== REPORTS_VERSION)
       throw new StackError('ERR_NOT_SUPPORTED', 'the lab was started by another version of Putnext', {
         hint: 'watch it with that version',

@@ -82,7 +82,7 @@ export class MultiMachineFeed implements Feed {
     })
     try {
       for (; !signal.aborted && watched > 0; await delay(POLL_MS)) {
-        merger.take(this.pings.news.splice(0))
+        merger.take(this.pings.pending.splice(0))
         const reportedUs = Math.min(...this.followers.map(({ untilUs }) => untilUs))
         merger.release(Math.max(reportedUs, hostNowUs() - LATE_US))
       }

@@ -33,7 +33,7 @@ export function namespaceControls(
     }),
     happen: async event => {
       if (/^(stop-)?ping /.test(event)) {
-        await pings.happen(lab(), event)
+        await pings.apply(lab(), event)
         return []
       }
       checkLabEvent(features, capabilitiesOf(lab().topology), event)

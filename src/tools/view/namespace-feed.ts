@@ -64,7 +64,7 @@ export class NamespaceFeed implements Feed {
     this.lab = lab
     this.outline = outlineOf(lab.topology)
     this.createMerger = mergerOf
-    const lookAtPlumbing = (node: string): void => this.followers.get(node)?.lookAtPlumbing()
+    const lookAtPlumbing = (node: string): void => this.followers.get(node)?.pollPlumbing()
     this.controls = namespaceControls(lab.features, () => this.lab, this.pings, lookAtPlumbing)
   }
 
@@ -116,13 +116,13 @@ export class NamespaceFeed implements Feed {
     try {
       for (let { changes } = faults; !signal.aborted && !faults.isLabDown; await delay(POLL_MS)) {
         const us = hostNowUs()
-        merger.take([...health.observe(faults.news(us)), ...this.pings.news.splice(0)])
+        merger.take([...health.observe(faults.poll(us)), ...this.pings.pending.splice(0)])
         if (faults.changes > changes && this.isOutdated()) {
           if (endsAtChange) return true
           merger.take(finding('the lab has changed; its first map stays, and new nodes are left out'))
         }
         changes = faults.changes
-        for (const node of turns.due(us)) this.followers.get(node)!.lookAtPlumbing()
+        for (const node of turns.due(us)) this.followers.get(node)!.pollPlumbing()
         merger.release(this.reportedUntil(us, faults))
       }
     } finally {
@@ -130,7 +130,7 @@ export class NamespaceFeed implements Feed {
       this.pings.stop()
       await Promise.all(followed)
     }
-    merger.take(faults.news(hostNowUs()))
+    merger.take(faults.poll(hostNowUs()))
     // The end of a lab on several machines is reported once, by its `MultiMachineFeed`.
     if (faults.isLabDown && lab.topology.machines === undefined) merger.take(finding('the lab has gone down'))
     merger.release(Number.POSITIVE_INFINITY)

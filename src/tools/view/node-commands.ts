@@ -25,11 +25,11 @@ function putnext(
 
 export class PagePings {
   /** Starts, ends and changes of the result that the timeline has yet to show. */
-  readonly news: (FaultEntry | FindingEntry)[] = []
+  readonly pending: (FaultEntry | FindingEntry)[] = []
   private readonly running = new Map<string, ChildProcessWithoutNullStreams>()
 
   /** @param event - `ping A B` or `stop-ping A B` @throws RangeError, StackError */
-  async happen(lab: ControlledLab, event: string): Promise<void> {
+  async apply(lab: ControlledLab, event: string): Promise<void> {
     const { action, targets, options } = readEvent(lab.features, 'at 0s', event, lab.topology)
     const pair = targets.join()
     if (action === 'stop-ping') return void this.running.get(pair)?.kill()
@@ -38,7 +38,7 @@ export class PagePings {
       throw new StackError('ERR_NOT_SUPPORTED', `the page runs up to ${PINGS_MAX} pings, without options`)
     const child = putnext(lab, ['ping', `${lab.name}/${targets[0]}`, targets[1]!, '--count', '1000000'])
     const show = (action: string): void =>
-      void this.news.push({ type: 'fault', us: hostNowUs(), action, targets, options })
+      void this.pending.push({ type: 'fault', us: hostNowUs(), action, targets, options })
     this.running.set(pair, child)
     show('ping')
     child.on('error', () => {}).on('close', () => this.running.delete(pair) && show('stop-ping'))
@@ -54,7 +54,7 @@ export class PagePings {
       const [, words, reply] = /^(.*): icmp_seq=\d+( ttl=.*)?$/.exec(line) ?? []
       if (words === undefined) return
       const finding = pingFinding(from, to, reply !== undefined, words === 'no answer' ? undefined : words)
-      if (finding.text !== last) this.news.push({ type: 'finding', us: hostNowUs(), ...finding })
+      if (finding.text !== last) this.pending.push({ type: 'finding', us: hostNowUs(), ...finding })
       last = finding.text
     })
   }

@@ -21,7 +21,7 @@ export async function nodeFeed(client: ControlClient): Promise<Feed> {
   const addresses = links.flatMap(link => link.addresses.map(cidrAddress))
   const running = Object.entries(services).flatMap(([service, config]) => (config ? [service] : []))
   let follower: WatchFollower | null = null
-  const poll = (): void => follower?.lookAtPlumbing()
+  const poll = (): void => follower?.pollPlumbing()
   const verdict = (): Promise<Verdict> => client.verdict().catch(() => unreadVerdict(Date.now()))
   return {
     verdict,

@@ -38,8 +38,8 @@ export function oneProcessFeed(features: Features, directory: LabDirectory, topo
       abilities: () => ({ actions: actionsOf(features, capabilities), canPlumb: true, pace }),
       async happen(what) {
         checkLabEvent(features, capabilities, what)
-        const { event, words } = readFault(features, what, topology)
-        return faultWarnings(topology, event, (await queryLab(directory, words)).state)
+        const { event, text } = readFault(features, what, topology)
+        return faultWarnings(topology, event, (await queryLab(directory, text)).state)
       },
       setPace: given => (capabilities.hasVirtualTime ? send('/pace', given) : refusePace()),
     },

@@ -64,7 +64,7 @@ export class RecordingFile {
     this.firstUs ??= entries[0]!.us
     this.seconds = Math.max(this.seconds, (last.us - this.firstUs) / 1e6)
     const { series } = this
-    const samples = series && entries.map(entry => series.linesOf(entry)).filter(lines => lines !== '')
+    const samples = series && entries.map(entry => series.formatRows(entry)).filter(lines => lines !== '')
     this.entries += (samples ?? entries).length
     if (this.lines === '') void setImmediate().then(() => this.write())
     this.lines += samples?.join('') ?? entryLines(entries)

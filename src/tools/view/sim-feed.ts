@@ -45,7 +45,7 @@ function start(
   const watch = new LabWatch(topology)
   watch.follow(sink, hasPackets)
   return Simulation.start(features, topology, {
-    say: print,
+    log: print,
     watch,
     ...(rules && { rules }),
     ...(site && { sockets: site.sockets }),

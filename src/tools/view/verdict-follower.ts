@@ -37,7 +37,7 @@ export async function followVerdict(
     const deviations = verdictBetween(before, verdict).deviations.filter(
       ({ place }) => place !== UNREAD_PLACE && place !== LOST_PLACE,
     )
-    const update = isFinished ? [] : findings.news({ deviations, lateness: [] }, isLast)
+    const update = isFinished ? [] : findings.newFindings({ deviations, lateness: [] }, isLast)
     if (update.length > 0) take(update.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
   }
   const follow = async (): Promise<void> => {

@@ -75,7 +75,7 @@ export class WatchFollower {
   }
 
   /** Asks the node to add its plumbing to its entries. */
-  lookAtPlumbing(): void {
+  pollPlumbing(): void {
     if (this.watch === null || this.isPolling || this.events.hasPackets === false) return
     this.isPolling = true
     const done = (): void => {

@@ -76,13 +76,13 @@ function asOld(): void {
 
 /** Gives the store of n2 the members n5 and n6 alone, and ends the former ones. */
 async function replaceMembers(...running: string[]): Promise<void> {
-  const group = await world.until(Group.at(router, place(2)))
+  const group = await world.until(Group.connect(router, place(2)))
   await world.until(group.remove('n1'))
   for (const member of [5, 6]) {
     await world.start(memberConfig(member))
     await world.until(group.add(place(member)))
   }
-  await world.until(group.lead('n5'))
+  await world.until(group.transferLeadership('n5'))
   for (const name of ['n2', 'n3']) await world.until(group.remove(name))
   for (const name of running) await world.kill(name)
   group.close()
@@ -203,7 +203,7 @@ describe('a replicated store and a single one', () => {
     await world.start(memberConfig(5))
     await world.run(100_000)
     const calls = [
-      vi.spyOn(MemberConnection.prototype, 'ask'),
+      vi.spyOn(MemberConnection.prototype, 'poll'),
       vi.spyOn(MemberConnection.prototype, 'connect'),
     ]
     await world.run(70_000)

@@ -5,7 +5,7 @@ export const nameOf = (site: number): string => 'ABCDE'[site]!
 export const setName = (set: SiteSet): string => [...sitesOf(set)].map(nameOf).join('')
 
 interface Decider {
-  readonly isWilling: boolean
+  readonly votesYes: boolean
 }
 
 /** Agreement, validity, stability. @param phaseOf - `committed` and `aborted` are decisions */
@@ -17,7 +17,7 @@ export function problemOf<S extends Decider>(
   const phases = sites.map(phaseOf)
   const isCommitted = phases.includes('committed')
   if (isCommitted && phases.includes('aborted')) return 'one site commits, another one aborts'
-  if (isCommitted && sites.some(({ isWilling }) => !isWilling)) return 'committed in spite of a no'
+  if (isCommitted && sites.some(({ votesYes }) => !votesYes)) return 'committed in spite of a no'
   const isUnstable = before.some((site, at) => {
     const phase = phaseOf(site)
     return (phase === 'committed' || phase === 'aborted') && phase !== phases[at]

@@ -21,8 +21,8 @@ describe('store/commit: three-phase', () => {
   })
 
   it('with a partition one side commits, and the other one aborts: the shortest run', () => {
-    const { problem, run } = runs(YES, { partitions: 1 })
-    expect(`\n${[...run, problem].join('\n')}\n`).toMatchInlineSnapshot(`
+    const { problem, trace } = runs(YES, { partitions: 1 })
+    expect(`\n${[...trace, problem].join('\n')}\n`).toMatchInlineSnapshot(`
       "
       B hears from A: conflicts?
       C hears from A: conflicts?

@@ -52,7 +52,7 @@ class Numbers<T> {
 }
 
 export class E3pcRuns implements Model<E3pcWorld> {
-  readonly first: E3pcWorld
+  readonly initial: E3pcWorld
   private readonly sites = new Numbers<e3pc.E3pcSite>()
   private readonly envelopes = new Numbers<Envelope<e3pc.E3pcMessage>>()
   private readonly limits: E3pcLimits
@@ -62,15 +62,15 @@ export class E3pcRuns implements Model<E3pcWorld> {
 
   constructor(votes: readonly boolean[], limits: E3pcLimits) {
     this.limits = limits
-    const sites = votes.map((isWilling, self) => e3pc.startSite(self, votes.length, isWilling))
+    const sites = votes.map((votesYes, self) => e3pc.startSite(self, votes.length, votesYes))
     const { site, sent } = this.numbered(e3pc.begin(sites[0]!))
-    this.first = { sites: sites.map(one => this.sites.of(one)).with(0, site), sent }
+    this.initial = { sites: sites.map(one => this.sites.of(one)).with(0, site), sent }
   }
 
-  private numbered({ site, sendAfterKept }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): Numbered {
+  private numbered({ site, sendAfterSync }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): Numbered {
     const { site: ofSite = same, message: ofMessage = same } = this.limits.mistake ?? {}
     let sent = 0n
-    for (const { message, ...more } of sendAfterKept) {
+    for (const { message, ...more } of sendAfterSync) {
       // Who is decided, or has promised a later round, says so to all who care: see `moves`.
       if (message.kind === 'decided' || message.kind === 'late' || message.kind === 'no') continue
       sent |= 1n << BigInt(this.envelopes.of({ ...more, message: ofMessage(message) }))
@@ -107,7 +107,7 @@ export class E3pcRuns implements Model<E3pcWorld> {
       if (this.sites.all[next.site]!.kept.elected <= this.limits.rounds)
         yield [() => `${nameOf(at)} takes over`, this.after(world, at, next)]
       const { crash = same } = this.limits.mistake ?? {}
-      const again = this.step(number, CRASH, site => ({ site: crash(e3pc.restart(site)), sendAfterKept: [] }))
+      const again = this.step(number, CRASH, site => ({ site: crash(e3pc.restart(site)), sendAfterSync: [] }))
       yield [() => `${nameOf(at)} dies and starts again`, this.after(world, at, again)]
       yield* this.rumours(world, at)
     }
@@ -218,9 +218,9 @@ function textOf(message: e3pc.E3pcMessage): string {
 export function undecided(sites: readonly e3pc.E3pcSite[], connected: SiteSet): string | null {
   const now = sites.map(e3pc.restart)
   const flying: Envelope<e3pc.E3pcMessage>[] = []
-  const step = (at: number, { site, sendAfterKept }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): void => {
+  const step = (at: number, { site, sendAfterSync }: SiteStep<e3pc.E3pcSite, e3pc.E3pcMessage>): void => {
     now[at] = site
-    flying.push(...sendAfterKept.filter(({ to }) => has(connected, to)))
+    flying.push(...sendAfterSync.filter(({ to }) => has(connected, to)))
   }
   const members = [...sitesOf(connected)]
   // The first one tries again until it is ahead of all; then it tells the others.

@@ -40,11 +40,11 @@ export function threePhaseModel(
 ): Model<ThreePhaseWorld> {
   const count = votes.length
   const all = allOf(count)
-  const sites = votes.map((isWilling, self) => threePhase.startSite(self, count, isWilling))
+  const sites = votes.map((votesYes, self) => threePhase.startSite(self, count, votesYes))
   const idle = { sites, alive: all, side: all, flying: [], crashes, restarts, partitions }
-  const first = after(idle, 0, threePhase.begin(sites[0]!))
+  const initial = after(idle, 0, threePhase.begin(sites[0]!))
   return {
-    first,
+    initial,
     keyOf: ({ sites, alive, side, flying, crashes, restarts, partitions }) => {
       const states = sites.map(
         ({ kept, wasDead, reached, coordinator, task }) =>
@@ -61,10 +61,10 @@ export function threePhaseModel(
 function after(
   world: ThreePhaseWorld,
   at: number,
-  { site, sendAfterKept }: SiteStep<threePhase.ThreePhaseSite, threePhase.ThreePhaseMessage>,
+  { site, sendAfterSync }: SiteStep<threePhase.ThreePhaseSite, threePhase.ThreePhaseMessage>,
 ): ThreePhaseWorld {
   // What goes to a dead site, or over a cut link, is gone.
-  const sent = sendAfterKept.filter(({ to }) => has(reachOf(world, at), to))
+  const sent = sendAfterSync.filter(({ to }) => has(reachOf(world, at), to))
   return { ...world, sites: world.sites.with(at, site), flying: [...world.flying, ...sent] }
 }
 

@@ -15,8 +15,8 @@ it('one node goes on if the other one dies a second after the device was replace
   }
   const router = await world.start(routerConfig(4))
   await world.until(foundGroup(router, [place(1), place(2)]))
-  const group = await world.until(Group.at(router, place(1)))
-  await world.until(group.lead('n1'))
+  const group = await world.until(Group.connect(router, place(1)))
+  await world.until(group.transferLeadership('n1'))
   await world.until(group.setWitness('10.0.3.2'))
   await world.run(1_000)
   await world.until(group.setWitness('10.0.4.2'))

@@ -44,7 +44,7 @@ describe('store/device: a folder', () => {
       for (let term = 3; term < 30; term++) expect(await verdictOf(a, vote(term, A, '1.1'))).toBe('YES')
       // What nobody needs any more goes.
       expect((await one.list(folder)).length).toBeLessThan(10)
-      const stranger = b.ask({ cluster: CLUSTER + 1n, number: 1, seen: 0, question: LOOK })
+      const stranger = b.request({ cluster: CLUSTER + 1n, number: 1, seen: 0, question: LOOK })
       await expect(stranger).rejects.toMatchObject({ code: 'ERR_BAD_CONFIG' })
     }
     if (kind === 'simulation') {

@@ -37,7 +37,7 @@ function exploreAll(bounds: Bounds, statesMax?: number): Exploration {
 function wander(bounds: Bounds, seed: number, steps: number): { problem: string | null; committed: number } {
   const runs = new DeviceRuns(bounds)
   const random = new Prng(seed)
-  let world = runs.first
+  let world = runs.initial
   for (let i = 0; i < steps; i++) {
     const moves = [...runs.moves(world)]
     if (moves.length === 0) break
@@ -127,8 +127,8 @@ describe('store/device: a Raft that has one', () => {
   })
 
   it('a copy of its state that comes back unnoticed is as bad as it can be: the shortest runs', () => {
-    const { problem, run } = explore(new DeviceRuns({ ...two, restores: true }))
-    expect(`\n${[...run, problem].join('\n')}\n`).toMatchInlineSnapshot(`
+    const { problem, trace } = explore(new DeviceRuns({ ...two, restores: true }))
+    expect(`\n${[...trace, problem].join('\n')}\n`).toMatchInlineSnapshot(`
       "
       A wants to lead term 1
       B wants to lead term 1

@@ -52,7 +52,7 @@ export interface Mistake {
 }
 
 export class DeviceRuns implements Model<DeviceWorld> {
-  readonly first: DeviceWorld
+  readonly initial: DeviceWorld
   readonly keyOf = keyOf
   private readonly bounds: Bounds
   private readonly all: number
@@ -70,7 +70,7 @@ export class DeviceRuns implements Model<DeviceWorld> {
       ...{ cluster: 0n, number: 1, revision: 1, term: 0, vote: 0n },
       ...{ last: { term: 0, subterm: 0 }, holders: this.ids },
     }
-    this.first = {
+    this.initial = {
       members: this.ids.map(() => member),
       // One more for `goesOn`.
       terms: Array.from({ length: terms + 2 }, () => null),

@@ -30,7 +30,7 @@ export const LOOK: Question = { kind: QuestionKind.LOOK }
 
 /** @param seen - as in `Ask` */
 export const ask = (device: QuorumDevice, question: Question, seen = 0): Promise<Answer> =>
-  device.ask({ cluster: CLUSTER, number: 1, seen, question })
+  device.request({ cluster: CLUSTER, number: 1, seen, question })
 
 const NAMES = Object.fromEntries(Object.entries(Verdict).map(([name, value]) => [value, name]))
 

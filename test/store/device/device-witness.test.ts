@@ -22,13 +22,13 @@ const B = 2n
 describe('store/device: a witness', () => {
   it('has one vote for two nodes, keeps it when its machine loses its power, and is no vote while it does not answer', async () => {
     const lab = await startSimulation(parseLab('f', LAB, { mode: 'sim' }), {
-      say: () => {},
+      log: () => {},
       isSilent: true,
     })
     const { world } = lab
     const address = lab.topology.nodes.find(({ name }) => name === 'w')!.addresses[0]!.split('/')[0]!
     const witnessOf = (name: string): Promise<RemoteWitness> =>
-      RemoteWitness.at(lab.lab.node(name), address, WITNESS_PORT)
+      RemoteWitness.connect(lab.lab.node(name), address, WITNESS_PORT)
     const [a, b] = await world.until(Promise.all([witnessOf('a'), witnessOf('b')]))
     const says = (...[device, question]: Parameters<typeof verdictOf>): Promise<string> =>
       world.until(verdictOf(device, question))

@@ -15,7 +15,7 @@ it('a witness 600 ms away with TLS gives its vote', async () => {
   for (const link of ['n1--w', 'n2--w']) lab.impair(link, { delay: '300ms' })
   const [n1, n2] = [1, 2].map(number => ({ address: `10.77.${number}.2`, port: 7379 }))
   await world.until(foundGroup(lab.node('c'), [n1!, n2!]))
-  const group = await world.until(Group.at(lab.node('c'), n1!))
+  const group = await world.until(Group.connect(lab.node('c'), n1!))
   await world.until(group.setWitness('10.77.3.2'), 60_000)
   group.close()
   const store = await world.until(connectStore(lab.node('c'), n1!))
@@ -36,7 +36,7 @@ it("another store's witness at the address of a store's own gives no vote to a m
   const pair = async (first: number) => {
     for (const member of [first, first + 1]) await world.start(memberConfig(member))
     await world.until(foundGroup(router, [place(first), place(first + 1)]))
-    const group = await world.until(Group.at(router, place(first)))
+    const group = await world.until(Group.connect(router, place(first)))
     await world.until(group.setWitness(place(5).address))
     group.close()
     return world.until(connectStore(router, place(first)))

@@ -21,7 +21,7 @@ it.each([
   await world.start({ ...third, services: { ...third.services, store: null, witness } })
   const router = await world.start(routerConfig(4))
   await world.until(foundGroup(router, [place(1), place(2)]))
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   const store = await world.until(connectStore(router, place(1)))
   await world.until(group.setWitness('10.0.3.2'))
   for (let i = 0; i < writes; i++) await world.until(store.put(`k${i % 7}`, `${i}`))

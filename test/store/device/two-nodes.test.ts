@@ -13,7 +13,7 @@ it('who is left has all that was acknowledged, and writes; who missed that waits
   await world.start({ ...third, services: { ...third.services, store: null, witness } })
   const router = await world.start(routerConfig(4))
   await world.until(foundGroup(router, [place(1), place(2)]))
-  const group = await world.until(Group.at(router, place(1)))
+  const group = await world.until(Group.connect(router, place(1)))
   const store = await world.until(connectStore(router, place(1)))
   await world.until(store.put('k', 'a'))
   const leader = (await world.until(group.members())).members.find(({ leads }) => leads)!.name

@@ -39,8 +39,8 @@ async function putAside(disk: Disk): Promise<void> {
     salt: salt!,
     vote: VOTE,
     snapshot: SNAPSHOT,
-    had: HAD,
-    isUseless: false,
+    damagedEnd: HAD,
+    isRepeatDamage: false,
   })
 }
 
@@ -52,10 +52,10 @@ it('goes on from the snapshot with its number and the given vote, at whatever st
     const number = await world.until(damaged(disk.mount()))
     let left = step
     let isOff = false
-    const onOff = (): void => {
+    const onPowerOff = (): void => {
       isOff = true
     }
-    disk.settings.fault = () => (left-- === 0 ? { kind: 'power', onOff } : null)
+    disk.settings.fault = () => (left-- === 0 ? { kind: 'power', onPowerOff } : null)
     const done = putAside(disk.mount())
     done.catch(() => {})
     await world.run(1_000)

@@ -300,7 +300,7 @@ describe('store/journal: ended at any operation of the disk, nothing that was to
         disk.settings.fault = () => {
           const number = operations++
           if (number < end || (number > end && kind === 'once')) return null
-          return kind === 'power' ? { kind: 'power', onOff: resolve } : { kind: 'error' }
+          return kind === 'power' ? { kind: 'power', onPowerOff: resolve } : { kind: 'error' }
         }
       })
       const program = live(disk.mount(), model, new Prng(seed * 100 + life)).catch(error => {

@@ -73,7 +73,7 @@ describe('raft', () => {
     }
     raft.receive(says(2n, 1, { kind: RaftKind.RAFT_APPEND, append: { ...append, entries: [] } }), at(1))
     raft.receive(says(3n, 1, { kind: RaftKind.RAFT_APPEND, append }), at(2))
-    expect(raft).toMatchObject({ leader: 2n, rivalMessages: 1, commitIndex: 1 })
+    expect(raft).toMatchObject({ leader: 2n, splitBrainMessages: 1, commitIndex: 1 })
     expect(log.lastIndex).toBe(1)
   })
 

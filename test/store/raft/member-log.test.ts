@@ -42,7 +42,7 @@ async function member(
       ...{ id: LEADER, journal, members: { index: LAST, members }, retainedBytes: 0, random, clock },
       settings: { electionTimeout: milliseconds(500), heartbeat: milliseconds(20) },
       timers: createTimers(machine),
-      others: { send: nothing, ...others } as RaftTransport,
+      transport: { send: nothing, ...others } as RaftTransport,
       ...{
         onCommitted: () => Number.POSITIVE_INFINITY,
         onLeadership: nothing,

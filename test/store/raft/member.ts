@@ -202,7 +202,7 @@ export class Member {
       const to = members.get(message.to)
       to?.hears(raft => {
         raft.receive(message, to.now)
-        assert(raft.rivalMessages === 0, 'a term has one leader')
+        assert(raft.splitBrainMessages === 0, 'a term has one leader')
       })
     })
     return this.survives()

@@ -67,7 +67,7 @@ export class MemoryCarrier implements Carrier {
   endpoint: Int32Array
   /** Its further addresses, which the routes never choose as a source. */
   readonly aliases: Int32Array[] = []
-  called: TunnelOutlet | null = null
+  localOutlet: TunnelOutlet | null = null
   readonly outlets = new Map<string, TunnelOutlet>()
   /** Trains that the socket takes before it is full. */
   room = Number.POSITIVE_INFINITY
@@ -87,7 +87,7 @@ export class MemoryCarrier implements Carrier {
     const other = this.arrived.findIndex(each => each.to !== to)
     const arrived = this.arrived.splice(0, other < 0 ? this.arrived.length : other)
     if (other >= 0) this.events.ready()
-    this.called = to === undefined ? null : this.outletOf(to)
+    this.localOutlet = to === undefined ? null : this.outletOf(to)
     let offset = 0
     const words = arrived.flatMap(({ from, bytes: { length } }) => {
       offset += length

@@ -108,14 +108,19 @@ export class Values {
       }
       case 'array': {
         if (type.isFixed)
-          return fc.array(this.#wire(type.of, depth + 1), { minLength: type.size!, maxLength: type.size! })
+          return fc.array(this.#wire(type.element, depth + 1), {
+            minLength: type.size!,
+            maxLength: type.size!,
+          })
         const maxLength = depth >= MAX_DEPTH ? 0 : Math.min(type.size ?? MAX_COUNT, MAX_COUNT)
-        return maxLength === 0 ? fc.constant([]) : fc.array(this.#wire(type.of, depth + 1), { maxLength })
+        return maxLength === 0
+          ? fc.constant([])
+          : fc.array(this.#wire(type.element, depth + 1), { maxLength })
       }
       case 'optional': {
         const isList = listEntryOf(type) !== null
         if (depth >= MAX_DEPTH) return fc.constant(isList ? [] : null)
-        const of = this.#wire(type.of, depth + 1)
+        const of = this.#wire(type.element, depth + 1)
         return isList ? fc.array(of, { maxLength: MAX_COUNT }) : fc.option(of)
       }
     }

@@ -30,7 +30,7 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
     runtime.watcher = { mark, packet() {}, frame() {}, refused() {}, copied() {} }
     runtime.roles.forEach(mark)
   }
-  const simulation = await startSimulation(topology, { say() {}, ...(isWatched && { onStarted }) })
+  const simulation = await startSimulation(topology, { log() {}, ...(isWatched && { onStarted }) })
   await simulation.runTo(ms)
   const { trace } = await simulation.end()
   return { marks, trace, names }

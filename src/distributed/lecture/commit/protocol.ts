@@ -21,13 +21,13 @@ const RULES: SiteRules<ThreePhaseSite, ThreePhaseMessage> = {
   begin,
   receive,
   resume: updateReachable,
-  kept: ({ kept: stored }) => ({ phase: stored, elected: 0, attempt: 0 }),
+  stored: ({ kept: stored }) => ({ phase: stored, elected: 0, attempt: 0 }),
   write: kind => ({ ...NOTHING, kind }),
   read: ({ kind }) => MESSAGES.find(known => known === kind) ?? null,
 }
 
 export const THREE_PHASE: SiteProtocol = {
-  start: (self, count, isWilling) => new RuleDrivenSite(RULES, startSite(self, count, isWilling)),
+  start: (self, count, votesYes) => new RuleDrivenSite(RULES, startSite(self, count, votesYes)),
   restart: ({ self, sites, phase }) =>
     new RuleDrivenSite(
       RULES,

@@ -51,7 +51,7 @@ export interface ThreePhaseSite {
   readonly self: number
   readonly count: number
   /** The site's vote: whether it can do its part of the transaction. */
-  readonly isWilling: boolean
+  readonly votesYes: boolean
   readonly kept: ThreePhasePhase
   /** Whether the site crashed mid-protocol, and so does not know what the others agreed meanwhile. */
   readonly wasDead: boolean
@@ -63,10 +63,10 @@ export interface ThreePhaseSite {
 
 type Result = SiteStep<ThreePhaseSite, ThreePhaseMessage>
 
-export const startSite = (self: number, count: number, isWilling: boolean): ThreePhaseSite => ({
+export const startSite = (self: number, count: number, votesYes: boolean): ThreePhaseSite => ({
   self,
   count,
-  isWilling,
+  votesYes,
   kept: 'idle',
   wasDead: false,
   reached: allOf(count),
@@ -77,24 +77,24 @@ export const startSite = (self: number, count: number, isWilling: boolean): Thre
 export const isDecided = ({ kept: stored }: ThreePhaseSite): boolean =>
   stored === 'committed' || stored === 'aborted'
 
-const stay = (site: ThreePhaseSite, sendAfterKept: readonly Envelope<ThreePhaseMessage>[] = []): Result => ({
+const stay = (site: ThreePhaseSite, sendAfterSync: readonly Envelope<ThreePhaseMessage>[] = []): Result => ({
   site,
-  sendAfterKept,
+  sendAfterSync,
 })
 const reply = (site: ThreePhaseSite, to: number, message: ThreePhaseMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 
 /** Starts the protocol at site 0. */
 export function begin(site: ThreePhaseSite): Result {
-  if (!site.isWilling) return decide(site, 'aborted')
+  if (!site.votesYes) return decide(site, 'aborted')
   return request({ ...site, kept: 'waiting' }, 'votes', 'conflicts?')
 }
 
 function request(site: ThreePhaseSite, wants: Task['wants'], message: ThreePhaseMessage): Result {
   const isPrepared = site.kept === 'prepared'
   const coordinator = { ...site, task: { wants, answered: setOf(site.self), isPrepared } }
-  const { site: next, sendAfterKept } = advance(coordinator)
-  return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterKept])
+  const { site: next, sendAfterSync } = advance(coordinator)
+  return stay(next, [...toAll(site.self, site.reached, message), ...sendAfterSync])
 }
 
 function decide(site: ThreePhaseSite, stored: 'committed' | 'aborted'): Result {
@@ -171,7 +171,7 @@ function followCoordinator(site: ThreePhaseSite, from: number, message: ThreePha
   if (message === 'commit' || message === 'abort')
     return stay({ ...site, kept: message === 'commit' ? 'committed' : 'aborted', task: null })
   if (message === 'prepare') return reply({ ...site, kept: 'prepared' }, from, 'ready')
-  return site.isWilling
+  return site.votesYes
     ? reply({ ...site, kept: 'waiting' }, from, 'yes')
     : reply({ ...site, kept: 'aborted' }, from, 'no')
 }

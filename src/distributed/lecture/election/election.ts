@@ -38,7 +38,7 @@ export type ElectionMessage =
       readonly nominee: number | null
       readonly hears: SiteSet
       /** The sender is no longer waiting for anything in this round. */
-      readonly isOver: boolean
+      readonly isFinished: boolean
     }
   | { readonly kind: 'acknowledge'; readonly round: number; readonly agreed: Announcement | null }
   | { readonly kind: 'announce'; readonly round: number; readonly winner: number }
@@ -123,9 +123,9 @@ export const restartMember = (member: ElectionMember): ElectionMember => ({
   isResting: member.kept.round > 0,
 })
 
-const stay = (site: ElectionMember, sendAfterKept: readonly Envelope<ElectionMessage>[] = []): Result => ({
+const stay = (site: ElectionMember, sendAfterSync: readonly Envelope<ElectionMessage>[] = []): Result => ({
   site,
-  sendAfterKept,
+  sendAfterSync,
 })
 const persist = (member: ElectionMember, stored: Partial<ElectionRecord>): ElectionMember => ({
   ...member,
@@ -158,7 +158,7 @@ export function rebroadcast(member: ElectionMember): Result {
   if (winner !== null || round === 0) return stay(member)
   const nominee = nominationOf(member)?.nominee ?? null
   const messages = [
-    ...broadcast(member, { kind: 'nominate', round, nominee, hears, isOver: has(over, self) }),
+    ...broadcast(member, { kind: 'nominate', round, nominee, hears, isFinished: has(over, self) }),
   ]
   if (acknowledged !== null && acknowledged.by !== self)
     messages.push({ from: self, to: acknowledged.by, message: { kind: 'acknowledge', round, agreed } })
@@ -223,7 +223,7 @@ export function receive(member: ElectionMember, { from, message }: Envelope<Elec
 function onNomination(
   member: ElectionMember,
   from: number,
-  { nominee, hears, isOver }: Extract<ElectionMessage, { kind: 'nominate' }>,
+  { nominee, hears, isFinished }: Extract<ElectionMessage, { kind: 'nominate' }>,
 ): ElectionMember {
   const reachesSender = has(hears, member.self)
   const nomination = reachesSender && nominee !== null ? { by: from, nominee } : null
@@ -233,7 +233,7 @@ function onNomination(
     reaches: reachesSender ? member.reaches | setOf(from) : member.reaches,
     best: betterNomination(member.rule, member.best, nomination),
   }
-  return isOver ? markRoundEnded(next, from) : next
+  return isFinished ? markRoundEnded(next, from) : next
 }
 
 function countAcknowledgment(member: ElectionMember, from: number, agreed: Announcement | null): Result {
@@ -245,8 +245,8 @@ function countAcknowledgment(member: ElectionMember, from: number, agreed: Annou
   const { round } = member.kept
   const winner = latest?.winner ?? member.nominee
   const announcing = { ...persist(next, { agreed: { round, winner } }), announced: winner }
-  const { site, sendAfterKept } = countAgreement(announcing, member.self)
-  return stay(site, [...broadcast(site, { kind: 'announce', round, winner }), ...sendAfterKept])
+  const { site, sendAfterSync } = countAgreement(announcing, member.self)
+  return stay(site, [...broadcast(site, { kind: 'announce', round, winner }), ...sendAfterSync])
 }
 
 function countAgreement(member: ElectionMember, from: number): Result {

@@ -93,11 +93,11 @@ export function receivePaced(
 
 function applyStep(
   paced: PacedMember,
-  { site, sendAfterKept }: SiteStep<ElectionMember, ElectionMessage>,
+  { site, sendAfterSync }: SiteStep<ElectionMember, ElectionMessage>,
   now: Instant,
 ): PacedStep {
   const since = site.kept.round === paced.member.kept.round ? paced.since : now
-  return { paced: { ...paced, member: site, since }, sendAfterKept }
+  return { paced: { ...paced, member: site, since }, sendAfterKept: sendAfterSync }
 }
 
 function nextResend(

@@ -11,8 +11,15 @@ const EMPTY_VOTE = { round: 0, who: NO_MEMBER, agreedRound: 0, hears: 0, isOver:
 export function writeVote(message: ElectionMessage): VoteBody {
   switch (message.kind) {
     case 'nominate': {
-      const { round, nominee, hears, isOver } = message
-      return { ...EMPTY_VOTE, kind: VoteKind.NOMINATE, round, who: nominee ?? NO_MEMBER, hears, isOver }
+      const { round, nominee, hears, isFinished } = message
+      return {
+        ...EMPTY_VOTE,
+        kind: VoteKind.NOMINATE,
+        round,
+        who: nominee ?? NO_MEMBER,
+        hears,
+        isOver: isFinished,
+      }
     }
     case 'acknowledge': {
       const { round, agreed } = message
@@ -32,7 +39,7 @@ export function writeVote(message: ElectionMessage): VoteBody {
 
 /** @param count - number of members @returns null for an invalid vote */
 export function readVote(
-  { kind, round, who, agreedRound, hears, isOver }: VoteBody,
+  { kind, round, who, agreedRound, hears, isOver: isFinished }: VoteBody,
   count: number,
 ): ElectionMessage | null {
   const isSomebody = who >= 0 && who < count
@@ -40,7 +47,7 @@ export function readVote(
   if (round === 0 && kind !== VoteKind.ELECTED) return null
   switch (kind) {
     case VoteKind.NOMINATE:
-      return { kind: 'nominate', round, nominee: isSomebody ? who : null, hears, isOver }
+      return { kind: 'nominate', round, nominee: isSomebody ? who : null, hears, isFinished }
     case VoteKind.ACKNOWLEDGE:
       if (isSomebody !== agreedRound > 0) return null
       return { kind: 'acknowledge', round, agreed: isSomebody ? { round: agreedRound, winner: who } : null }

@@ -55,7 +55,7 @@ async function administer(
 }
 
 export const administrator: Fallacy = {
-  sentence: 'There is one administrator',
+  statement: 'There is one administrator',
   belief: 'no other program changes the configuration meanwhile, so it reads, changes and writes',
   remedy: 'each change is a transaction, which begins again if another program was faster',
   naive: scene => administer(scene, addUserNaively),

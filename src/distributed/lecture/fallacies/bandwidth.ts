@@ -74,7 +74,7 @@ async function show(scene: Scene, options: Partial<RpcConnectOptions>): Promise<
 }
 
 export const bandwidth: Fallacy = {
-  sentence: 'Bandwidth is infinite',
+  statement: 'Bandwidth is infinite',
   belief: 'the network takes whatever a program sends, so it sends each picture as soon as it is taken',
   remedy: 'its client lets two pictures be under way, and refuses what would have to wait',
   naive: scene => show(scene, {}),

@@ -51,7 +51,7 @@ async function measure(
 }
 
 export const cost: Fallacy = {
-  sentence: 'Transport cost is zero',
+  statement: 'Transport cost is zero',
   belief: 'a call costs no more than its data, so it makes one for each item',
   remedy: 'it collects the readings, and makes one call for all',
   naive: scene => measure(scene, recordNaively),

@@ -83,7 +83,7 @@ async function measure(
 }
 
 export const homogeneous: Fallacy = {
-  sentence: 'The network is homogeneous',
+  statement: 'The network is homogeneous',
   belief: 'all machines are like its own, so it sends a struct as it lies in memory',
   remedy: 'XDR says how a reading looks on the wire, and a refusal says which versions an older server has',
   naive: scene => measure(scene, sendNaively),

@@ -49,7 +49,7 @@ async function shop(
 }
 
 export const latency: Fallacy = {
-  sentence: 'Latency is zero',
+  statement: 'Latency is zero',
   belief: 'a remote call takes no longer than a local one, so it asks for one price after the other',
   remedy: 'it asks for all prices at once',
   naive: scene => shop(scene, sumNaively),

@@ -55,7 +55,7 @@ async function count(
 }
 
 export const reliable: Fallacy = {
-  sentence: 'The network is reliable',
+  statement: 'The network is reliable',
   belief: 'a call without an answer did not arrive, so it calls again',
   remedy: 'each call has a number, under which the server runs it once, however often it comes',
   naive: scene => count(scene, addNaively, {}),

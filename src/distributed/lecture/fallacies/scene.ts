@@ -45,7 +45,7 @@ export interface Scene {
 
 export interface Fallacy {
   /** The statement of the fallacy. */
-  readonly sentence: string
+  readonly statement: string
   /** The behaviour of a program that believes it. */
   readonly belief: string
   /** The behaviour of our program instead. */

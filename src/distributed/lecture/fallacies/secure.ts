@@ -93,7 +93,7 @@ async function ours({ nodes, addresses, times = TIMES }: Scene): Promise<Ending>
 }
 
 export const secure: Fallacy = {
-  sentence: 'The network is secure',
+  statement: 'The network is secure',
   belief: 'nothing is ever forged, so the cookies of its locks are 1, 2, 3',
   remedy: 'the cookie of a lease is 16 random bytes, and the store looks at them before it changes anything',
   naive,

@@ -101,7 +101,7 @@ async function ours(scene: Scene): Promise<Ending> {
 }
 
 export const topology: Fallacy = {
-  sentence: 'Topology does not change',
+  statement: 'Topology does not change',
   belief: 'a service stays where it is, so its address stands in the program',
   remedy: 'the service registers its name, and the program looks for that',
   naive,

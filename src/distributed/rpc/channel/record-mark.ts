@@ -135,7 +135,7 @@ export class RecordSplitter {
   }
 
   /** Memory that the unfinished record holds, in bytes. */
-  get held(): number {
+  get heldBytes(): number {
     return Math.max(this.looseBytes + this.ownBytes, this.recordBytes)
   }
 

@@ -200,14 +200,14 @@ function processInput(q: Queue<Rpcmod>, mp: Mblk): void {
     putnext(q, record)
   }
   counters['in-fragments'] += splitter.fragments - before
-  if (splitter.held !== q.state.held && !account(q.state)) splitter.stop('record-memory')
+  if (splitter.heldBytes !== q.state.held && !account(q.state)) splitter.stop('record-memory')
   if (splitter.fault !== null) fail(q, splitter.fault)
 }
 
 /** Updates the total memory held by unfinished records. @returns false if this connection's record holds too much */
 function account(state: Rpcmod): boolean {
   const { shared, splitter } = state
-  const grown = splitter.held - state.held
+  const grown = splitter.heldBytes - state.held
   shared.bytes += grown
   state.held += grown
   if (grown <= 0 || shared.bytes <= shared.limit) return true

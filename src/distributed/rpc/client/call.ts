@@ -170,6 +170,6 @@ function writeHeader(
 export function encodeSessionRequest(xdr: XdrEncoder, call: ClientCall, session: RpcClientSession): void {
   const { program, version, procedure } = call.procedure
   xdr.start()
-  writeCall(xdr, call.xid, program, version, procedure, session.ask())
+  writeCall(xdr, call.xid, program, version, procedure, session.beginRequest())
   call.message = xdr.finish()
 }

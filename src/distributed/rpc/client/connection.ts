@@ -198,7 +198,7 @@ export class ClientConnection {
   }
 
   /** Gives up the channel, which must be up, but leaves it open. */
-  take(): RpcChannel {
+  detach(): RpcChannel {
     const channel = this.channel!
     this.channel = null
     this.state = 'down'

@@ -20,20 +20,20 @@ export const BLOCKING_MAX = 131_072
 export class CallSlot {
   xid = 0
   state: typeof FREE | typeof WAITING | typeof SENT = FREE
-  beganAt = 0
+  startedAt = 0
   /** When the caller gives up; Infinity for never. */
-  dueAt = 0
+  deadline = 0
   /** When to retransmit if no reply arrives; Infinity for never. */
   resendAt = Number.POSITIVE_INFINITY
   /** Retransmission interval, in µs; doubles each time. */
   intervalUs = 0
   transmissions = 0
   /** Whether the call steps aside: its procedure blocks by design, so it does not hold up other calls. */
-  isAside = false
+  isBlocking = false
   // Links in the list for the call's state, and in its hash bucket.
-  before: CallSlot | null = null
-  behind: CallSlot | null = null
-  chain: CallSlot | null = null
+  prev: CallSlot | null = null
+  next: CallSlot | null = null
+  hashNext: CallSlot | null = null
 }
 
 /** Calls in one state, by xid. */
@@ -44,32 +44,32 @@ class CallList<C extends CallSlot> {
 
   /** Inserts a call in xid order, searching from the end that is probably closer. */
   insert(call: C, fromFront: boolean): void {
-    let before: C | null = this.last
+    let prev: C | null = this.last
     if (fromFront) {
       let next = this.first
-      while (next !== null && isOlder(next.xid, call.xid)) next = next.behind as C | null
-      before = next === null ? this.last : (next.before as C | null)
+      while (next !== null && isOlder(next.xid, call.xid)) next = next.next as C | null
+      prev = next === null ? this.last : (next.prev as C | null)
     } else {
-      while (before !== null && isOlder(call.xid, before.xid)) before = before.before as C | null
+      while (prev !== null && isOlder(call.xid, prev.xid)) prev = prev.prev as C | null
     }
-    const next = before === null ? this.first : (before.behind as C | null)
-    call.before = before
-    call.behind = next
-    if (before === null) this.first = call
-    else before.behind = call
+    const next = prev === null ? this.first : (prev.next as C | null)
+    call.prev = prev
+    call.next = next
+    if (prev === null) this.first = call
+    else prev.next = call
     if (next === null) this.last = call
-    else next.before = call
+    else next.prev = call
     this.size++
   }
 
   remove(call: C): void {
-    const { before, behind } = call
-    if (before === null) this.first = behind as C | null
-    else before.behind = behind
-    if (behind === null) this.last = before as C | null
-    else behind.before = before
-    call.before = null
-    call.behind = null
+    const { prev, next } = call
+    if (prev === null) this.first = next as C | null
+    else prev.next = next
+    if (next === null) this.last = prev as C | null
+    else next.prev = prev
+    call.prev = null
+    call.next = null
     this.size--
   }
 }
@@ -171,16 +171,16 @@ export class ClientCore<C extends CallSlot> {
     const call = this.freeSlots.pop() ?? this.createCall()
     call.xid = xid
     call.state = WAITING
-    call.beganAt = now
-    call.dueAt = now + timeoutUs
+    call.startedAt = now
+    call.deadline = now + timeoutUs
     call.resendAt = Number.POSITIVE_INFINITY
     call.transmissions = 0
-    call.isAside = isBlocking
+    call.isBlocking = isBlocking
     if (isBlocking) this.blocking++
-    if (call.dueAt < this.nextDueAt) this.nextDueAt = call.dueAt
+    if (call.deadline < this.nextDueAt) this.nextDueAt = call.deadline
     this.waitingList.insert(call, false)
     const bucket = xid & this.mask
-    call.chain = this.buckets[bucket] ?? null
+    call.hashNext = this.buckets[bucket] ?? null
     this.buckets[bucket] = call
     return call
   }
@@ -202,7 +202,7 @@ export class ClientCore<C extends CallSlot> {
   nextToSend(): C | null {
     const call = this.waitingList.first
     if (call === null) return null
-    if (!call.isAside && this.sentList.size - this.blockingSent >= this.limits.maxInFlight) return null
+    if (!call.isBlocking && this.sentList.size - this.blockingSent >= this.limits.maxInFlight) return null
     return ((call.xid - this.oldestXid) | 0) < this.windowCalls ? call : null
   }
 
@@ -229,7 +229,7 @@ export class ClientCore<C extends CallSlot> {
     if (call.state === SENT) return
     this.waitingList.remove(call)
     call.state = SENT
-    if (call.isAside) this.blockingSent++
+    if (call.isBlocking) this.blockingSent++
     this.sentList.insert(call, false)
   }
 
@@ -243,7 +243,7 @@ export class ClientCore<C extends CallSlot> {
   requeue(call: C): void {
     assert(call.state === SENT, 'only what was sent is sent again')
     this.sentList.remove(call)
-    if (call.isAside) this.blockingSent--
+    if (call.isBlocking) this.blockingSent--
     call.state = WAITING
     call.resendAt = Number.POSITIVE_INFINITY
     this.waitingList.insert(call, true)
@@ -252,14 +252,14 @@ export class ClientCore<C extends CallSlot> {
   /** @returns the outstanding call; null if there is none, or it was not sent */
   find(xid: number): C | null {
     let call = this.buckets[xid & this.mask] ?? null
-    while (call !== null && call.xid !== xid) call = call.chain as C | null
+    while (call !== null && call.xid !== xid) call = call.hashNext as C | null
     return call !== null && call.state === SENT ? call : null
   }
 
   /** Ends a call. {@link begin} reuses the slot, so the client must clear it first. */
   end(call: C): void {
     assert(call.state !== FREE, 'a call ends once')
-    if (call.isAside) {
+    if (call.isBlocking) {
       this.blocking--
       if (call.state === SENT) this.blockingSent--
     }
@@ -274,12 +274,12 @@ export class ClientCore<C extends CallSlot> {
   private unchain(call: C): void {
     const bucket = call.xid & this.mask
     let at: C | null = this.buckets[bucket] ?? null
-    if (at === call) this.buckets[bucket] = call.chain as C | null
+    if (at === call) this.buckets[bucket] = call.hashNext as C | null
     else {
-      while (at !== null && at.chain !== call) at = at.chain as C | null
-      at!.chain = call.chain
+      while (at !== null && at.hashNext !== call) at = at.hashNext as C | null
+      at!.hashNext = call.hashNext
     }
-    call.chain = null
+    call.hashNext = null
   }
 
   /** Checks all deadlines and recomputes {@link nextDueAt}. The handler may end the given call, and others too. */
@@ -292,11 +292,11 @@ export class ClientCore<C extends CallSlot> {
   private runDueIn(list: CallList<C>, now: number, handler: DueHandler<C>): void {
     let next: C | null
     for (let call = list.first; call !== null; call = next) {
-      next = call.behind as C | null
+      next = call.next as C | null
       const { state } = call
-      if (call.dueAt <= now) handler.expired(call)
+      if (call.deadline <= now) handler.expired(call)
       else if (call.resendAt <= now) handler.resend(call)
-      if (call.state !== FREE) this.nextDueAt = Math.min(this.nextDueAt, call.dueAt, call.resendAt)
+      if (call.state !== FREE) this.nextDueAt = Math.min(this.nextDueAt, call.deadline, call.resendAt)
       if (next !== null && next.state !== state) {
         // The handler also ended the next call. Check the rest in another pass, due immediately.
         this.nextDueAt = now

@@ -125,11 +125,11 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   /** Whether a call is in flight that calls on a new connection must not overtake. */
   private hasOrderedCall(): boolean {
-    return this.hasSent(call => !call.isAside && !call.procedure.isIdempotent)
+    return this.hasSent(call => !call.isBlocking && !call.procedure.isIdempotent)
   }
 
   private hasSent(matches: (call: ClientCall) => boolean): boolean {
-    for (let call = this.core.firstSent(); call !== null; call = call.behind as ClientCall | null)
+    for (let call = this.core.firstSent(); call !== null; call = call.next as ClientCall | null)
       if (matches(call)) return true
     return false
   }
@@ -147,7 +147,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       () => this.core.waiting > 0 && this.pump(),
     )
     this.watch.replaced()
-    this.retired.add(this.connection.take(), hasFailed)
+    this.retired.add(this.connection.detach(), hasFailed)
   }
 
   private setTimer(): void {
@@ -181,7 +181,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.runtime.refresh()
     let next: ClientCall | null
     for (let call = this.core.firstSent(); call !== null; call = next) {
-      next = call.behind as ClientCall | null
+      next = call.next as ClientCall | null
       this.callLost(call, error)
     }
     if (!this.settings.persistent || this.isPermanent(error)) this.failUnreachable(error)
@@ -260,7 +260,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (channel === null) return
     for (let mp = receiveReply(channel); mp !== null; mp = receiveReply(channel)) {
       this.watch.received(this.runtime.recent[0]!)
-      this.replies.take(mp)
+      this.replies.process(mp)
       if (connection.channel !== channel) return
     }
     if (this.core.waiting > 0) this.pump()
@@ -342,7 +342,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const { resolve, metrics } = call
     if (metrics !== null) {
       metrics.counters.ok++
-      metrics.latency.record(now - call.beganAt)
+      metrics.latency.record(now - call.startedAt)
     }
     this.tracer?.ended(call, now, this.peer, 'ok')
     if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, null)
@@ -356,12 +356,12 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const { outcome } = error
     if (metrics !== null) {
       metrics.counters[outcome]++
-      if (outcome === 'answered') metrics.latency.record(this.runtime.recent[0]! - call.beganAt)
+      if (outcome === 'answered') metrics.latency.record(this.runtime.recent[0]! - call.startedAt)
     }
     this.tracer?.ended(call, this.runtime.recent[0]!, this.peer, `${outcome} ${error.status ?? error.code}`)
     if (this.runtime.watcher !== null) markEnded(this.runtime.watcher, call, this.peer, error)
     if (call.isSessionRequest) {
-      this.session.unanswered()
+      this.session.onNoReply()
       for (const waiter of this.waiters.splice(0)) waiter.reject(error)
     }
     this.finishCall(call)
@@ -416,7 +416,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const sent = call.transmissions > 0
     const reason = sent ? 'no answer in time' : 'it could not be sent in time'
     const because = lastError === null ? '' : ` (${lastError.message})`
-    if (this.waitsForChannel(call) && this.watch.expired(call.beganAt, this.runtime.recent[0]!))
+    if (this.waitsForChannel(call) && this.watch.expired(call.startedAt, this.runtime.recent[0]!))
       this.sender.probe(call.procedure)
     this.failWithoutReply(call, 'ERR_TIMED_OUT', reason + because, lastError)
   }

@@ -51,7 +51,7 @@ export class ReplyReader {
   }
 
   /** @param mp - consumed */
-  take(mp: Mblk): void {
+  process(mp: Mblk): void {
     const { decoder, header, core, counters, sink } = this
     decoder.start(mp, 'reply')
     const fault = readReply(decoder, header)

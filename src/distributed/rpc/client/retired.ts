@@ -57,7 +57,7 @@ export class RetiredChannels {
       while (this.channels.has(channel)) {
         const mp = receiveReply(channel)
         if (mp === null) break
-        this.replies.take(mp)
+        this.replies.process(mp)
       }
       this.onReply()
     }
@@ -94,7 +94,7 @@ export class RetiredChannels {
 
   private sentCalls(): ClientCall[] {
     const calls: ClientCall[] = []
-    for (let call = this.core.firstSent(); call !== null; call = call.behind as ClientCall | null)
+    for (let call = this.core.firstSent(); call !== null; call = call.next as ClientCall | null)
       calls.push(call)
     return calls
   }

@@ -58,14 +58,14 @@ export class ClientSender {
   /** The call that last requested a session. Call objects are pooled, so it may now be an ordinary call. */
   private sessionRequest: ClientCall | null = null
 
-  /** @param failed - ends a call that cannot be sent */
+  /** @param onFailed - ends a call that cannot be sent */
   constructor(
     runtime: Runtime,
     settings: ClientSettings,
     isStream: boolean,
     connection: ClientConnection,
     counters: Counters<ClientCounter>,
-    failed: (call: ClientCall, error: RpcError) => void,
+    onFailed: (call: ClientCall, error: RpcError) => void,
   ) {
     const { retransmitUs: firstUs, retransmitMaxUs: maxUs, maxInFlight, maxWaiting } = settings
     const { identity, arena } = runtime
@@ -75,7 +75,7 @@ export class ClientSender {
     this.isStream = isStream
     this.connection = connection
     this.counters = counters
-    this.onFailed = failed
+    this.onFailed = onFailed
     this.core = new ClientCore(limits, identity, () => new ClientCall())
     this.session = new RpcClientSession(settings.atMostOnce, settings.credentials, identity)
     this.encoder = new XdrEncoder(arena)
@@ -89,7 +89,7 @@ export class ClientSender {
     const isOuter = !this.isEncoding
     this.isEncoding = true
     try {
-      encodeCall(xdr, call, this.session, this.core.oldestXid, call.dueAt - call.beganAt, argument)
+      encodeCall(xdr, call, this.session, this.core.oldestXid, call.deadline - call.startedAt, argument)
       if (xdr.size > this.maxMessageBytes) throw tooLongError(xdr.size, this.maxMessageBytes)
       const message = xdr.finish()
       if (call.state === FREE) {
@@ -190,7 +190,7 @@ export class ClientSender {
    */
   onSessionReply(verifier: OpaqueAuth | null): void {
     const { session, counters } = this
-    session.answered(verifier, this.runtime.recent[0]!)
+    session.onReply(verifier, this.runtime.recent[0]!)
     counters[session.isBound ? 'sessions' : 'sessions-denied']++
   }
 
@@ -266,9 +266,9 @@ export class ClientSender {
     const now = this.runtime.recent[0]!
     // If the xid window moved while the call waited, rewrite the header: the server reads the window from it.
     const isBeyond = ((call.xid - call.oldestReported) | 0) >= session.windowCalls
-    const isStale = call.inSession && (isBeyond || now - call.beganAt > STALE_US)
+    const isStale = call.inSession && (isBeyond || now - call.startedAt > STALE_US)
     if (call.epoch === session.epoch && !isStale) return
-    renewHeader(this.encoder, call, session, core.oldestXid, call.dueAt - now)
+    renewHeader(this.encoder, call, session, core.oldestXid, call.deadline - now)
   }
 
   private outOfMemory(): boolean {

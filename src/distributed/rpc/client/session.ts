@@ -78,7 +78,7 @@ export class RpcClientSession {
   }
 
   /** @returns the credentials of the call that asks for a session */
-  ask(): OpaqueAuth {
+  beginRequest(): OpaqueAuth {
     assert(this.state === 'none', 'a session is asked for once')
     this.state = 'asking'
     if (!this.isRenewal) this.boot = (this.boot + 1) | 0
@@ -93,7 +93,7 @@ export class RpcClientSession {
    * @param verifier - the reply's verifier; null if the server denied the request or failed
    * @param now - microseconds
    */
-  answered(verifier: OpaqueAuth | null, now: number): void {
+  onReply(verifier: OpaqueAuth | null, now: number): void {
     assert(this.state === 'asking', 'an answer to what was asked')
     this.epoch++
     this.repliedAt = now
@@ -112,7 +112,7 @@ export class RpcClientSession {
   }
 
   /** The session request got no reply; allows another request. */
-  unanswered(): void {
+  onNoReply(): void {
     if (this.state === 'asking') this.state = 'none'
   }
 

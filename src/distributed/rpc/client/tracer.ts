@@ -22,13 +22,13 @@ export class ClientTracer {
       this.dropped++
       return
     }
-    const { xid, beganAt, transmissions, procedure } = call
+    const { xid, startedAt, transmissions, procedure } = call
     this.events.push({
       side: 'client',
       procedure: procedure.name,
       xid: xid >>> 0,
       peer,
-      beganAt,
+      beganAt: startedAt,
       endedAt,
       transmissions,
       result,

@@ -66,7 +66,7 @@ export class Directives {
    * Handles a line passed through to C. Numeric constants that it defines are recorded too, since the C code would see
    * them.
    */
-  passedThrough({ file, offset, text }: SpecialLine): void {
+  handlePassThrough({ file, offset, text }: SpecialLine): void {
     const match = /^\s*#/.exec(text)
     const define = match === null ? null : DEFINE.exec(text.slice(match[0].length))
     if (define === null || define[3] === '(') return

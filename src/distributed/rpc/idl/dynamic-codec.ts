@@ -33,11 +33,11 @@ export class DynamicCodecs {
   /** Returns the codec for a procedure's arguments. Several parameters form a tuple, encoded in order. */
   argument(parameters: readonly IdlField[]): Codec {
     if (parameters.length === 0) return xdr.void
-    if (parameters.length === 1) return this.of(parameters[0]!.type)
-    return xdr.arguments(...parameters.map(({ name, type }) => [name, this.of(type)] as const))
+    if (parameters.length === 1) return this.codecFor(parameters[0]!.type)
+    return xdr.arguments(...parameters.map(({ name, type }) => [name, this.codecFor(type)] as const))
   }
 
-  of(type: WireType): Codec {
+  codecFor(type: WireType): Codec {
     const list = listEntryOf(type)
     if (list !== null) return xdr.list(this.#namedCodec(list))
     switch (type.kind) {
@@ -52,11 +52,11 @@ export class DynamicCodecs {
       case 'opaque':
         return type.isFixed ? xdr.opaqueFixed(type.size!) : xdr.opaque(type.size ?? undefined)
       case 'array': {
-        const of = this.of(type.of)
+        const of = this.codecFor(type.element)
         return type.isFixed ? xdr.arrayFixed(of, type.size!) : xdr.array(of, type.size ?? undefined)
       }
       case 'optional':
-        return xdr.optional(this.of(type.of))
+        return xdr.optional(this.codecFor(type.element))
       case 'named':
         return this.#namedCodec(type.type)
     }
@@ -70,20 +70,20 @@ export class DynamicCodecs {
   #bodyCodec({ body, isListEntry }: NamedType): Codec {
     switch (body.kind) {
       case 'alias':
-        return this.of(body.type)
+        return this.codecFor(body.type)
       case 'enum':
         return xdr.enum(Object.fromEntries(body.members.map(({ name, value }) => [name, value])))
       case 'struct':
         return xdr.struct(() => this.#table(visibleFields(body.fields, isListEntry)))
       case 'union': {
         const { name, type } = body.discriminant
-        return xdr.union(name, this.of(type) as XdrCodec<number | boolean>, () => this.#arms(body))
+        return xdr.union(name, this.codecFor(type) as XdrCodec<number | boolean>, () => this.#arms(body))
       }
     }
   }
 
   #table(fields: readonly IdlField[]): XdrFieldTable {
-    return Object.fromEntries(fields.map(({ name, type }) => [name, this.of(type)]))
+    return Object.fromEntries(fields.map(({ name, type }) => [name, this.codecFor(type)]))
   }
 
   #arms({ discriminant, arms }: Union): Record<string, XdrFieldTable> {

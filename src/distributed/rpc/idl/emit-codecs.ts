@@ -59,10 +59,10 @@ function unionRows(body: UnionBody, forms: ReadonlyMap<string, string>, scope: F
     field === null
       ? `${key}: {}`
       : object(`${key}: `, [fieldRow(field, forms, scope)], ',', '  ').slice(2, -1)
-  const { arms, rest } = unionText(body, scope.names)
+  const { arms, defaultArm } = unionText(body, scope.names)
   return [
     ...arms.flatMap(({ cases, field }) => cases.map(one => row(/^\w+$/.test(one) ? one : `[${one}]`, field))),
-    ...(rest === null ? [] : [row('default', rest.field)]),
+    ...(defaultArm === null ? [] : [row('default', defaultArm.field)]),
   ]
 }
 
@@ -89,9 +89,9 @@ export function codecText(type: WireType, scope: FileScope): string {
         type.size,
       )
     case 'array':
-      return factoryCall(type.isFixed ? 'arrayFixed' : 'array', codecText(type.of, scope), type.size)
+      return factoryCall(type.isFixed ? 'arrayFixed' : 'array', codecText(type.element, scope), type.size)
     case 'optional':
-      return factoryCall(listEntryOf(type) === null ? 'optional' : 'list', codecText(type.of, scope))
+      return factoryCall(listEntryOf(type) === null ? 'optional' : 'list', codecText(type.element, scope))
     case 'named':
       return codecName(type.type, scope)
   }

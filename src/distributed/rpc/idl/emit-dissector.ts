@@ -62,10 +62,10 @@ function wireTable(type: WireType): string {
       return type.isFixed ? `{kind = "fixed opaque", size = ${type.size}}` : '{kind = "opaque"}'
     case 'array':
       return type.isFixed
-        ? `{kind = "fixed array", size = ${type.size}, of = ${wireTable(type.of)}}`
-        : `{kind = "array", of = ${wireTable(type.of)}}`
+        ? `{kind = "fixed array", size = ${type.size}, of = ${wireTable(type.element)}}`
+        : `{kind = "array", of = ${wireTable(type.element)}}`
     case 'optional':
-      return `{kind = "optional", of = ${wireTable(type.of)}}`
+      return `{kind = "optional", of = ${wireTable(type.element)}}`
   }
 }
 

@@ -9,7 +9,7 @@ interface Version {
   readonly program: IdlProgram
   readonly version: ResolvedVersion
   /** The version's TypeScript name, such as `NfsV3`. */
-  readonly form: string
+  readonly typeName: string
   /** `version 3 of NFS_PROGRAM` */
   readonly title: string
   /** `nfsV3Procedures` */
@@ -48,10 +48,10 @@ function collectVersions({ programs }: IdlInterface, scope: FileScope): Version[
   const forms = all.map(({ program, version }) => versionName(program.name, version.number))
   return all.map(({ program, version }, at) => {
     const isTaken = forms.indexOf(forms[at]!) !== forms.lastIndexOf(forms[at]!)
-    const form = isTaken ? `${program.name}V${version.number}` : forms[at]!
+    const typeName = isTaken ? `${program.name}V${version.number}` : forms[at]!
     const title = `version ${version.number} of ${program.name}`
-    const table = scope.exported('procedures', `${lowerFirst(form)}Procedures`)
-    return { program, version, form, title, table, methods: scope.names.procedures(version) }
+    const table = scope.exported('procedures', `${lowerFirst(typeName)}Procedures`)
+    return { program, version, typeName, title, table, methods: scope.names.procedures(version) }
   })
 }
 
@@ -73,25 +73,25 @@ function argumentCodec({ parameters }: ResolvedProcedure, scope: FileScope): str
   return call(scope.builtIn('arguments'), rows, ',', '    ').slice(4, -1)
 }
 
-function client({ version, form, title, table, methods }: Version, scope: FileScope): string {
+function client({ version, typeName, title, table, methods }: Version, scope: FileScope): string {
   if (version.procedures.length === 0) return ''
-  const name = scope.exported('client', `${form}Client`)
+  const name = scope.exported('client', `${typeName}Client`)
   const options = `options?: ${scope.imported('rpc', 'RpcCallOptions', 'type ')}`
   const list = version.procedures.map(one => signature(one, methods, options, 'Promise', scope))
   const declaration = `export const ${name} = ${scope.imported('rpc', 'rpcClientClass')}<${name}>`
   const doc = tsdoc(`Calls ${title}: each method is a procedure on the other side.`)
-  return `${doc}export interface ${name} {\n${list.join('')}}\n${call(declaration, [quoted(`${form}Client`), table])}\n`
+  return `${doc}export interface ${name} {\n${list.join('')}}\n${call(declaration, [quoted(`${typeName}Client`), table])}\n`
 }
 
-function service({ program, version, form, title, table, methods }: Version, scope: FileScope): string {
+function service({ program, version, typeName, title, table, methods }: Version, scope: FileScope): string {
   const rpcType = (name: string): string => scope.imported('rpc', name, 'type ')
-  const name = scope.exported('server', `${form}Service`, 'type ')
+  const name = scope.exported('server', `${typeName}Service`, 'type ')
   const list = version.procedures
     .filter(one => !isNull(one))
     .map(one => signature(one, methods, `context: ${rpcType('RpcContext')}`, rpcType('Awaitable'), scope))
   const type =
     list.length === 0 ? `type ${name} = Record<never, never>` : `interface ${name} {\n${list.join('')}}`
-  const declaration = `export function ${scope.exported('server', `${lowerFirst(form)}Service`)}`
+  const declaration = `export function ${scope.exported('server', `${lowerFirst(typeName)}Service`)}`
   const head = call(declaration, [`service: ${name}`], `: ${rpcType('RpcService')} {`)
   const args = [quoted(program.name), String(program.number), String(version.number), table, 'service']
   const body = call(`return ${scope.imported('rpc', 'rpcService')}`, args, '', '  ')

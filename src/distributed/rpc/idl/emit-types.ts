@@ -31,7 +31,7 @@ function sortByDependency(types: readonly NamedType[]): NamedType[] {
   }
   const visit = (type: WireType): void => {
     if (type.kind === 'named') emitInOrder(type.type)
-    else if (type.kind === 'array' || type.kind === 'optional') visit(type.of)
+    else if (type.kind === 'array' || type.kind === 'optional') visit(type.element)
   }
   for (const type of types) emitInOrder(type)
   return [...ordered]
@@ -77,14 +77,14 @@ function unionType(name: string, body: UnionBody, scope: FileScope): string {
   const text = unionText(body, scope.names)
   const fields = [body.discriminant, ...body.arms.flatMap(({ field }) => field ?? [])]
   const forms = scope.names.fields(fields)
-  const all = text.rest === null ? text.arms : [...text.arms, text.rest]
+  const all = text.defaultArm === null ? text.arms : [...text.arms, text.defaultArm]
   const hidden = text.isNumber ? [...new Set(text.arms.flatMap(({ field }) => field?.name ?? []))] : []
   const arms = all.map(arm => {
     const properties: Property[] = [{ name: forms.get(body.discriminant.name)!, ...arm.type }]
     if (arm.field !== null)
       properties.push({ name: forms.get(arm.field.name)!, members: [scope.typeText(arm.field.type)] })
     // TypeScript cannot exclude values from `number`, so the default arm declares the fields it lacks.
-    if (arm === text.rest)
+    if (arm === text.defaultArm)
       for (const other of hidden)
         if (other !== arm.field?.name) properties.push({ name: `${forms.get(other)}?`, members: ['never'] })
     return properties

@@ -59,7 +59,7 @@ export function baseName(file: string): string {
 function withoutUnused(found: IdlInterface): IdlInterface {
   const used = new Set<NamedType>()
   const visit = (type: WireType): void => {
-    if (type.kind === 'array' || type.kind === 'optional') return visit(type.of)
+    if (type.kind === 'array' || type.kind === 'optional') return visit(type.element)
     if (type.kind === 'named') used.add(type.type)
   }
   for (const type of found.types) if (!type.isPredeclared) for (const part of typesIn(type.body)) visit(part)

@@ -28,7 +28,7 @@ function typeNamed(from: IdlInterface, name: string): WireType {
 
 /** JSON to bytes to JSON. */
 function roundTrip(type: WireType, json: unknown): { bytes: Uint8Array; json: unknown } {
-  const codec = new DynamicCodecs().of(type)
+  const codec = new DynamicCodecs().codecFor(type)
   const mp = encodeMessage(encoder, codec, valueFromJson(type, json, 'value'))
   const bytes = flat(mp)
   const back = valueToJson(type, decodeMessage(decoder, codec, mp))
@@ -66,7 +66,7 @@ describe('rpc/idl/json-values', () => {
     const type = typeNamed(read(readFileSync(EVERYTHING_X, 'utf8')), 'everything')
     const { bytes, json } = roundTrip(type, EVERYTHING)
     expect(json).toEqual(EVERYTHING)
-    const mp = encodeMessage(encoder, new DynamicCodecs().of(type), valueFromJson(type, EVERYTHING, ''))
+    const mp = encodeMessage(encoder, new DynamicCodecs().codecFor(type), valueFromJson(type, EVERYTHING, ''))
     const generated = decodeMessage(decoder, everythingXdr, mp)
     freemsg(mp)
     expect(generated).toMatchObject({
@@ -86,7 +86,7 @@ describe('rpc/idl/json-values', () => {
     const found = read(readFileSync(EVERYTHING_X, 'utf8'))
     const outcome = roundTrip(typeNamed(found, 'result'), { paint: 3 })
     expect(outcome).toEqual({ bytes: Uint8Array.of(0, 0, 0, 3), json: { paint: 'GREEN' } })
-    expect(roundTrip({ kind: 'optional', of: typeNamed(found, 'result') }, null).json).toBeNull()
+    expect(roundTrip({ kind: 'optional', element: typeNamed(found, 'result') }, null).json).toBeNull()
   })
 
   it('several arguments are an array, one is itself, none is nothing', () => {

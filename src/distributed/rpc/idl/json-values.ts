@@ -78,10 +78,12 @@ export function valueFromJson(type: WireType, json: unknown, location: string, d
       return opaqueFromJson(real, json, location)
     case 'array': {
       const values = real.isFixed ? tuple(json, real.size!, location) : array(json, location)
-      return values.map(inner(real.of))
+      return values.map(inner(real.element))
     }
     case 'optional':
-      return json === null || json === undefined ? null : valueFromJson(real.of, json, location, depth + 1)
+      return json === null || json === undefined
+        ? null
+        : valueFromJson(real.element, json, location, depth + 1)
     case 'named':
       return namedFromJson(real.type, json, location, depth)
   }
@@ -210,9 +212,9 @@ export function valueToJson(type: WireType, value: unknown): unknown {
     case 'opaque':
       return opaqueToJson(value as Uint8Array)
     case 'array':
-      return (value as unknown[]).map(one => valueToJson(real.of, one))
+      return (value as unknown[]).map(one => valueToJson(real.element, one))
     case 'optional':
-      return value === null ? null : valueToJson(real.of, value)
+      return value === null ? null : valueToJson(real.element, value)
     case 'named':
       return namedToJson(real.type, value)
   }

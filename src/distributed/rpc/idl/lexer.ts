@@ -70,7 +70,7 @@ function lexFile(lexing: LexerState, file: SourceFile): void {
   const conditions = lexing.directives.enter(file)
   while (!scanner.isAtEnd && lexing.tokens.length <= MAX_TOKENS) {
     const line = scanner.takeSpecialLine()
-    if (line?.sign === '%') lexing.directives.passedThrough(line)
+    if (line?.sign === '%') lexing.directives.handlePassThrough(line)
     else if (line !== null) conditions.directive(line)
     else scanner.takeToken(lexing, conditions.active)
   }

@@ -22,11 +22,11 @@ export type WireType =
     }
   | {
       readonly kind: 'array'
-      readonly of: WireType
+      readonly element: WireType
       readonly isFixed: boolean
       readonly size: number | null
     }
-  | { readonly kind: 'optional'; readonly of: WireType }
+  | { readonly kind: 'optional'; readonly element: WireType }
 
 export interface IdlField {
   readonly name: string

@@ -46,11 +46,11 @@ export function checkRecursion(types: readonly NamedType[], problems: Problems):
 /** The named types that a value always contains; a pointer and a variable-length array may be empty. */
 function embeddedTypes(type: WireType): NamedType[] {
   if (type.kind === 'named') return [type.type]
-  return type.kind === 'array' && type.isFixed && type.size !== 0 ? embeddedTypes(type.of) : []
+  return type.kind === 'array' && type.isFixed && type.size !== 0 ? embeddedTypes(type.element) : []
 }
 
 function innerNamedType(type: WireType): NamedType | null {
-  while (type.kind === 'optional' || type.kind === 'array') type = type.of
+  while (type.kind === 'optional' || type.kind === 'array') type = type.element
   return type.kind === 'named' ? type.type : null
 }
 
@@ -89,8 +89,8 @@ export function markLists(types: readonly NamedType[], programs: readonly IdlPro
   const usedDirectly = new Set<NamedType>()
   const visit = (type: WireType): void => {
     if (type.kind === 'named') usedDirectly.add(type.type)
-    if (type.kind === 'array') visit(type.of)
-    if (type.kind === 'optional' && type.of.kind !== 'named') visit(type.of)
+    if (type.kind === 'array') visit(type.element)
+    if (type.kind === 'optional' && type.element.kind !== 'named') visit(type.element)
   }
   for (const { body } of types) for (const part of typesIn(body)) visit(part)
   for (const { versions } of programs)
@@ -101,6 +101,6 @@ export function markLists(types: readonly NamedType[], programs: readonly IdlPro
     const last = type.body.kind === 'struct' && type.body.fields.length > 1 ? type.body.fields.at(-1)! : null
     if (last === null || usedDirectly.has(type)) continue
     const to = resolveAliases(last.type)
-    type.isListEntry = to.kind === 'optional' && to.of.kind === 'named' && to.of.type === type
+    type.isListEntry = to.kind === 'optional' && to.element.kind === 'named' && to.element.type === type
   }
 }

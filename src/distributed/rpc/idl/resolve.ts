@@ -166,9 +166,9 @@ export class IdlResolver {
     if (type.kind === 'void') return { kind: 'void' }
     if (type.kind === 'string') return { kind: 'string', max: size, style }
     if (type.kind === 'opaque') return { kind: 'opaque', isFixed, size, style }
-    const of = this.#simple(type, style, owner, declaration.name)
-    if (shape === 'plain') return of
-    return shape === 'optional' ? { kind: 'optional', of } : { kind: 'array', of, isFixed, size }
+    const element = this.#simple(type, style, owner, declaration.name)
+    if (shape === 'plain') return element
+    return shape === 'optional' ? { kind: 'optional', element } : { kind: 'array', element, isFixed, size }
   }
 
   #simple(

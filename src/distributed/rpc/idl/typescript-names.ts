@@ -56,9 +56,9 @@ export function typeText(type: WireType, names: TypeScriptNames, viewType: () =>
     case 'named':
       return names.type(type.type)
     case 'array':
-      return `readonly ${typeText(type.of, names, viewType)}[]`
+      return `readonly ${typeText(type.element, names, viewType)}[]`
     case 'optional': {
-      const of = typeText(type.of, names, viewType)
+      const of = typeText(type.element, names, viewType)
       return listEntryOf(type) === null ? `${of} | null` : `readonly ${of}[]`
     }
   }
@@ -80,8 +80,8 @@ function primitiveText({ primitive, style }: Extract<WireType, { kind: 'primitiv
 
 /** Returns the node type if `type` is the head of a linked list. */
 export function listEntryOf(type: WireType): NamedType | null {
-  return type.kind === 'optional' && type.of.kind === 'named' && type.of.type.isListEntry
-    ? type.of.type
+  return type.kind === 'optional' && type.element.kind === 'named' && type.element.type.isListEntry
+    ? type.element.type
     : null
 }
 

@@ -28,7 +28,7 @@ interface ArmText {
 interface UnionText {
   readonly arms: readonly ArmText[]
   /** The last arm, which covers all other values. */
-  readonly rest: ArmText | null
+  readonly defaultArm: ArmText | null
   /**
    * Whether the discriminant is a number. TypeScript cannot exclude values from `number`, so the type of `rest` then
    * includes the other arms' values.
@@ -45,10 +45,10 @@ export function unionText(body: UnionBody, names: TypeScriptNames): UnionText {
   const arms = cased.map(arm => armText(arm, discriminant, names))
   const standard = body.arms.find(({ isDefault }) => isDefault)
   const hasRest = standard !== undefined && (left === null || left.length > 0)
-  const rest = hasRest
+  const defaultArm = hasRest
     ? { field: standard.field, cases: [], type: restType(discriminant, arms, left, names) }
     : null
-  return { arms, rest, isNumber: all === null }
+  return { arms, defaultArm, isNumber: all === null }
 }
 
 /** The values that a discriminant can have; `null` for a number. */

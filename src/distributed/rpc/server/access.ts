@@ -45,7 +45,7 @@ export class ServerAccess {
    * @param port - as given to `listen`; -1 if the channel came another way
    * @returns null if the call may run
    */
-  refusalOf(trust: Trust, seal: Seal | null, port: number, program: number): StackError | null {
+  checkAccess(trust: Trust, seal: Seal | null, port: number, program: number): StackError | null {
     if (seal !== null && seal.refusal !== null) return seal.refusal
     const named = typeof this.rule === 'function' ? this.rule(program) : this.rule
     if (named !== undefined) return checkRule(trust, named, seal)

@@ -69,7 +69,7 @@ const START = Buffer.alloc(16)
 
 export class CallIntake {
   /** Called when a call is queued. */
-  onWaiting: () => void = () => {}
+  onQueued: () => void = () => {}
   private readonly runtime: Runtime
   private readonly settings: ServerSettings
   private readonly counters: Record<ServerCounter, number>
@@ -101,7 +101,7 @@ export class CallIntake {
   }
 
   /** @param mp - consumed; the message as received from the channel */
-  take(from: CallChannel, mp: Mblk): void {
+  receive(from: CallChannel, mp: Mblk): void {
     let envelope: Mblk | null = null
     let body: Mblk | null = mp
     if (!from.isStream) {
@@ -183,7 +183,7 @@ export class CallIntake {
       if (isKnownKey(KEY.readBigInt64BE(), this.header.program)) return true
     }
     const ends = from.channel.endsOf?.(envelope)
-    const refusal = ends === undefined ? null : gate!.refusalOf(ends)
+    const refusal = ends === undefined ? null : gate!.check(ends)
     from.hasPassedGate = refusal === null && from.isStream
     if (refusal === null) return true
     if (onRefused !== undefined && ends?.protocol === 'tcp' && left >= START.length) {
@@ -226,7 +226,7 @@ export class CallIntake {
   /** Refuses the caller if the program's function `rule` throws. */
   private checkAccess(trust: Trust, seal: Seal | null, port: number): StackError | null {
     try {
-      return this.access.refusalOf(trust, seal, port, this.header.program)
+      return this.access.checkAccess(trust, seal, port, this.header.program)
     } catch (error) {
       this.runner.reportError(error, 'rule')
       return new StackError('ERR_ACCESS', 'the server has failed to check its access rule')
@@ -428,7 +428,7 @@ export class CallIntake {
     call.waitUntil = now + Math.min(this.settings.maxWaitMs * 1_000, this.maxWait(call, now))
     call.waitingBytes = replyBytes(mp)
     call.mp = mp
-    if (queue.enqueue(lane, call)) this.onWaiting()
+    if (queue.enqueue(lane, call)) this.onQueued()
     else this.runner.refuseWaiting(call, 'shed-queue-full')
   }
 

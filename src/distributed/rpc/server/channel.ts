@@ -25,13 +25,13 @@ export interface ChannelOwner<C extends Call<C>> {
   readonly settings: ServerSettings
   readonly counters: Record<ServerCounter, number>
   /** A message arrived. @param mp - consumed */
-  take(from: ServerChannel<C>, mp: Mblk): void
+  onMessage(from: ServerChannel<C>, mp: Mblk): void
   /** The channel received its first message. */
   onFirstMessage(channel: ServerChannel<C>): void
   /** The channel is no longer usable. */
-  gone(channel: ServerChannel<C>): void
+  onClosed(channel: ServerChannel<C>): void
   /** Called when a reply has to be queued while memory is low. */
-  isShort(): void
+  onLowMemory(): void
   /** Calls that were paused because the channel had unsent replies may start now. */
   onResumed(channel: ServerChannel<C>): void
 }
@@ -108,7 +108,7 @@ export class ServerChannel<C extends Call<C>> {
     let lane = this.lanes.find(one => one[0] === queue)?.[1]
     if (lane === undefined) {
       lane = queue.lane(this.isStream)
-      lane.isHeld = this.isPaused
+      lane.isBlocked = this.isPaused
       this.lanes.push([queue, lane])
     }
     this.lastQueue = queue
@@ -138,7 +138,7 @@ export class ServerChannel<C extends Call<C>> {
       if (this.isBusy) return
       const mp = channel.receive()
       if (mp === null) return
-      owner.take(this, mp)
+      owner.onMessage(this, mp)
       if (!this.hasReceived && !this.isUnadmitted && !this.isClosed) {
         this.hasReceived = true
         owner.onFirstMessage(this)
@@ -198,7 +198,7 @@ export class ServerChannel<C extends Call<C>> {
     }
     const { maxWaitingReplies, maxWaitingReplyBytes } = settings
     if (this.waitingReplies >= maxWaitingReplies || this.waitingBytes >= maxWaitingReplyBytes) this.pause()
-    if (this.channel.runtime.arena.isLow) this.owner.isShort()
+    if (this.channel.runtime.arena.isLow) this.owner.onLowMemory()
   }
 
   private restartBacklogAge(): void {
@@ -340,6 +340,6 @@ export class ServerChannel<C extends Call<C>> {
     this.lastReply = null
     this.waitingReplies = 0
     this.waitingBytes = 0
-    this.owner.gone(this)
+    this.owner.onClosed(this)
   }
 }

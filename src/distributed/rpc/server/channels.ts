@@ -47,7 +47,7 @@ export class ServerChannels implements Iterable<CallChannel> {
   }
 
   /** Records that a channel received its first message. */
-  spoke(channel: CallChannel): void {
+  markUsed(channel: CallChannel): void {
     this.unused.delete(channel)
   }
 

@@ -93,7 +93,7 @@ describe('rpc/server/duplicate-cache: at most once by datagrams without a sessio
   ])('a peer that %s is a window: its oldest are forgotten, and dropped if they come again', (_name, xid) => {
     const cache = cacheOf(16)
     for (let n = 0; n < 40; n++) ran(cache, xid(n))
-    expect(cache.windowed).toBe(24)
+    expect(cache.windowEvictions).toBe(24)
     expect(cache.begin('a:1', xid(23), 'p', 0, 0)).toBe('stale')
     expect(cache.begin('a:1', xid(0), 'p', 0, 0)).toBe('stale')
     expect(cache.begin('a:1', xid(24), 'p', 0, 0)).toBe('answered')

@@ -129,7 +129,7 @@ export class DuplicateCache {
   /** The call that the last verdict was about. */
   record: CachedCall | null = null
   /** Calls evicted early because their peer's xids form a sliding window. */
-  windowed = 0
+  windowEvictions = 0
   private readonly limits: DuplicateCacheLimits
   private readonly budget: ReplyBudget
   private isClosed = false
@@ -329,7 +329,7 @@ export class DuplicateCache {
       if (!peer.order.isIncreasing) continue
       this.raiseFloor(peer, record)
       this.remove(record)
-      this.windowed++
+      this.windowEvictions++
       if (this.hasRoom()) return true
     }
     return false

@@ -36,7 +36,7 @@ export interface RpcListening {
 
 /** A handle that keeps a listening address open. */
 export interface OpenListener {
-  readonly at: RpcListening
+  readonly endpoint: RpcListening
   /** Stops accepting connections. A UDP port is a channel, and is closed with the other channels. */
   close(): void
 }
@@ -73,13 +73,13 @@ export async function openListening(
       if (transports.includes('tcp') || trustOf(host.runtime) !== null)
         doors.push(await openTcp(host, options, records, events))
       if (transports.includes('udp') && mayUseUdp) {
-        const port = doors[0]?.at.port ?? options.port
+        const port = doors[0]?.endpoint.port ?? options.port
         const channel = openUdp(host, { ...options, port })
         channels.push(channel)
         if (options.gate !== undefined) listenerGates.set(channel.endpoint.stream, options.gate)
         const hasOnlyIpv4 = channel.endpoint.names.local?.address === '0.0.0.0'
         const address = hasOnlyIpv4 ? '0.0.0.0' : (options.address ?? '::')
-        doors.push({ at: { transport: 'udp', address, port: channel.port || port }, close: () => {} })
+        doors.push({ endpoint: { transport: 'udp', address, port: channel.port || port }, close: () => {} })
       }
       for (const channel of channels) events.channel(channel)
       return doors
@@ -114,7 +114,7 @@ async function openTcp(
   handle.onChannel = channel => events.channel(channel)
   const { local } = listener
   return {
-    at: { transport: 'tcp', address: local.address, port: local.port },
+    endpoint: { transport: 'tcp', address: local.address, port: local.port },
     close: () => handle.close(),
   }
 }

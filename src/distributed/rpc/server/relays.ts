@@ -35,9 +35,9 @@ interface RelayedPair {
   readonly from: string
   /** Null while it connects. */
   server: StreamChannel | null
-  readonly ended: AbortController
+  readonly controller: AbortController
   /** The client's `bytesRead` at the last sweep. */
-  sweptAt: number
+  bytesAtSweep: number
 }
 
 /** The client's address, by a connection that a member relays to this server. */
@@ -84,12 +84,18 @@ export class RpcRelays {
     const endpoint = this.hasRoomFor(from) ? this.route(request) : null
     const names = this.clientNames(client.connection)
     if (endpoint === null || names === null) return client.abort()
-    const pair: RelayedPair = { client, from, server: null, ended: new AbortController(), sweptAt: -1 }
+    const pair: RelayedPair = {
+      client,
+      from,
+      server: null,
+      controller: new AbortController(),
+      bytesAtSweep: -1,
+    }
     this.pairs.add(pair)
     this.sweepLater()
     client.onReadable = client.onWritable = client.onTrouble = null
     client.onClosed = client.connection.onError = () => this.end(pair)
-    this.connect(endpoint, pair.ended.signal)
+    this.connect(endpoint, pair.controller.signal)
       .then(server => (this.pairs.has(pair) ? this.sendRelayFor(pair, server, xid, names) : server.abort()))
       .catch(() => this.end(pair))
   }
@@ -153,8 +159,8 @@ export class RpcRelays {
   private sweep(): void {
     for (const pair of this.pairs) {
       const { bytesRead } = pair.client.connection
-      if (bytesRead === pair.sweptAt) this.end(pair)
-      pair.sweptAt = bytesRead
+      if (bytesRead === pair.bytesAtSweep) this.end(pair)
+      pair.bytesAtSweep = bytesRead
     }
     if (this.pairs.size > 0) this.sweepLater()
   }
@@ -162,7 +168,7 @@ export class RpcRelays {
   /** Closes both connections gracefully, so that the last reply still arrives. */
   private end(pair: RelayedPair): void {
     if (!this.pairs.delete(pair)) return
-    pair.ended.abort()
+    pair.controller.abort()
     pair.client.close()
     pair.server?.close()
     if (this.pairs.size === 0) this.host.runtime.timers.cancel(this.sweeper)

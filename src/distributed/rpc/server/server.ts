@@ -175,14 +175,14 @@ export class RpcServer {
       this.dispatch,
       this.access,
     )
-    this.intake.onWaiting = () => this.sweepLater()
+    this.intake.onQueued = () => this.sweepLater()
     this.owner = {
       settings,
       counters: this.counters,
-      take: (from, mp) => this.intake.take(from, mp),
-      onFirstMessage: channel => this.channels.spoke(channel),
-      gone: channel => this.onChannelClosed(channel),
-      isShort: () => this.channels.reclaimMemory(),
+      onMessage: (from, mp) => this.intake.receive(from, mp),
+      onFirstMessage: channel => this.channels.markUsed(channel),
+      onClosed: channel => this.onChannelClosed(channel),
+      onLowMemory: () => this.channels.reclaimMemory(),
       onResumed: channel => {
         for (const [queue] of channel.queues) this.runner.pumpLater(queue)
       },
@@ -239,7 +239,7 @@ export class RpcServer {
       }
       if (this.listeners.length === 0) keepalive?.ref()
       this.listeners.push(...doors)
-      return doors.map(handle => handle.at)
+      return doors.map(handle => handle.endpoint)
     } finally {
       keepalive?.unref()
     }

@@ -84,7 +84,7 @@ export class Lane<C extends QueueEntry> {
   first: C | null = null
   last: C | null = null
   /** Whether the peer is not reading its replies. None of the lane's calls start meanwhile. */
-  isHeld = false
+  isBlocked = false
   readonly maxRunning: number
   /** Whether the lane is in the ring of runnable lanes. */
   inRing = false
@@ -121,7 +121,7 @@ export class ServiceQueue<C extends QueueEntry> {
   /** Admits a new call if it can run immediately. It then counts as running until {@link ended}. */
   tryStart(lane: Lane<C>): boolean {
     if (this.running >= this.maxRunning || lane.running >= lane.maxRunning) return false
-    if (lane.first !== null || lane.isHeld || this.isAnyReady()) return false
+    if (lane.first !== null || lane.isBlocked || this.isAnyReady()) return false
     this.running++
     lane.running++
     return true
@@ -206,8 +206,8 @@ export class ServiceQueue<C extends QueueEntry> {
   }
 
   /** Pauses or resumes starting a connection's calls. */
-  setPaused(lane: Lane<C>, isHeld: boolean): void {
-    lane.isHeld = isHeld
+  setPaused(lane: Lane<C>, isBlocked: boolean): void {
+    lane.isBlocked = isBlocked
     this.scheduleLane(lane)
   }
 
@@ -263,5 +263,5 @@ function queueLimitFor(held: number, all: number): number {
 }
 
 function isReady(lane: Lane<QueueEntry>): boolean {
-  return lane.first !== null && !lane.isHeld && lane.running < lane.maxRunning
+  return lane.first !== null && !lane.isBlocked && lane.running < lane.maxRunning
 }

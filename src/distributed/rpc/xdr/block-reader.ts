@@ -30,7 +30,7 @@ export class BlockReader {
     return this.end - this.at + this.laterBytes
   }
 
-  protected begins(mp: BorrowedMblk): void {
+  protected beginMessage(mp: BorrowedMblk): void {
     this.laterBytes = msgdsize(mp)
     this.open(mp)
   }

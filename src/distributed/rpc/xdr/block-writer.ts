@@ -44,7 +44,7 @@ export abstract class BlockWriter {
   protected abstract refuseBuffers(): never
 
   /** Starts a new message, freeing any unfinished one. */
-  protected begins(headroom: number): void {
+  protected beginMessage(headroom: number): void {
     this.abort()
     this.nextBlock(4, headroom)
   }

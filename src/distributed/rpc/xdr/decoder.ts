@@ -69,7 +69,7 @@ export class XdrDecoder extends BlockReader {
     this.path.start(root)
     this.elementsLeft = this.maxElements
     if (this.views.length > 0) this.views = []
-    this.begins(mp)
+    this.beginMessage(mp)
   }
 
   /** Sets the first part of the path in errors, for example when the arguments follow the header. */

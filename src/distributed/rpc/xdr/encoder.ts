@@ -50,7 +50,7 @@ export class XdrEncoder extends BlockWriter {
    */
   start(root = '', headroom = HEADROOM_BYTES): void {
     this.path.start(root)
-    this.begins(headroom)
+    this.beginMessage(headroom)
   }
 
   // ---- numbers

@@ -37,7 +37,7 @@ export interface XdrLayout {
   /** The arms of a union by the discriminant's value; null for a struct. */
   readonly arms: ReadonlyMap<number | boolean, XdrField | null> | null
   /** The default arm, if there is one. */
-  readonly rest?: XdrField | null | undefined
+  readonly defaultArm?: XdrField | null | undefined
 }
 
 const BUILT_IN = new WeakMap<object, Omit<XdrField, 'name'>>()

@@ -33,7 +33,7 @@ export function xdrUnion<T>(
     const { default: rest, ...cases } = table()
     const armOf = (arm: XdrFieldTable): XdrField | null => fieldsOf(arm)[0] ?? null
     const arms = new Map(Object.entries(cases).map(([key, arm]) => [parseCase(key), armOf(arm)]))
-    return { fields: [createField(name, discriminant)], arms, rest: rest && armOf(rest) }
+    return { fields: [createField(name, discriminant)], arms, defaultArm: rest && armOf(rest) }
   })
 }
 
@@ -69,23 +69,23 @@ function tableCodec<T>(read: () => XdrLayout): XdrCodec<T> {
   }
   const codec: XdrCodec<XdrFields> = {
     encode(xdr, value) {
-      const { fields, arms, rest } = use()
+      const { fields, arms, defaultArm } = use()
       for (const { name, put } of fields) put(xdr, name, value[name])
       if (arms === null) return
       const { name } = fields[0]!
       const tag = value[name] as number | boolean
-      const arm = arms.has(tag) ? arms.get(tag) : rest
+      const arm = arms.has(tag) ? arms.get(tag) : defaultArm
       if (arm === undefined) return xdr.refuseDiscriminant(name, tag)
       arm?.put(xdr, arm.name, value[arm.name])
     },
     decode(xdr) {
-      const { fields, arms, rest } = use()
+      const { fields, arms, defaultArm } = use()
       const value: XdrFields = {}
       for (const { name, get } of fields) setField(value, name, get(xdr, name))
       if (arms === null) return value
       const { name } = fields[0]!
       const tag = value[name] as number | boolean
-      const arm = arms.has(tag) ? arms.get(tag) : rest
+      const arm = arms.has(tag) ? arms.get(tag) : defaultArm
       if (arm === undefined) return xdr.failDiscriminant(name, Number(tag))
       if (arm !== null) setField(value, arm.name, arm.get(xdr, arm.name))
       return value

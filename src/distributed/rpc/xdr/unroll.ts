@@ -61,8 +61,8 @@ function accessorSource({ inner }: XdrField, at: number): string {
 }
 
 /** @returns null if no code can be generated, so that the table keeps using the generic loop */
-export function unroll({ fields, arms, rest }: XdrLayout): XdrCodec<XdrFields> | null {
-  const all = [...fields, ...(arms?.values() ?? []), rest].filter(
+export function unroll({ fields, arms, defaultArm }: XdrLayout): XdrCodec<XdrFields> | null {
+  const all = [...fields, ...(arms?.values() ?? []), defaultArm].filter(
     field => field !== null && field !== undefined,
   )
   // In an object literal this name sets the prototype.
@@ -80,7 +80,7 @@ export function unroll({ fields, arms, rest }: XdrLayout): XdrCodec<XdrFields> |
     const emitSwitch = (tag: string, then: (arm: XdrField | null) => string, refuse: string): string => `
       switch (${tag}) {
         ${[...arms].map(([value, arm]) => `case ${value}: ${then(arm)}`).join('\n')}
-        default: ${rest === undefined ? refuse : then(rest)}
+        default: ${defaultArm === undefined ? refuse : then(defaultArm)}
       }`
     encode += emitSwitch(
       `value[${name}]`,

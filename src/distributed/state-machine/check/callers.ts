@@ -160,7 +160,7 @@ export class CheckCallers {
 
   private async callAny(client: Client, timeoutMs: number): Promise<unknown> {
     const { versions, ledgered, upgrades, random } = this.options
-    if (versions.of(ledgered.latest).commands.length === 0 || chance(random, 0.4))
+    if (versions.subjectFor(ledgered.latest).commands.length === 0 || chance(random, 0.4))
       return this.call(client, 'ask', this.randomCall('queries'), { timeoutMs })
     const mode = chance(random, 0.1) ? 'doomed' : upgrades && chance(random, 0.25) ? 'added' : 'run'
     return this.call(client, mode, this.randomCall('commands'), { timeoutMs }).catch(error => {
@@ -171,7 +171,7 @@ export class CheckCallers {
   private randomCall(kind: 'commands' | 'queries'): NumberedCall {
     const { versions, ledgered, random } = this.options
     const { version, state } = ledgered.latest
-    const subject = versions.of({ version })
+    const subject = versions.subjectFor({ version })
     // Without a query of the user's, the answer still has its place in the ledger.
     const call =
       subject[kind].length === 0

@@ -41,7 +41,7 @@ export interface Effect {
 interface RecordedCall {
   readonly before: readonly Uint8Array[]
   readonly call: GeneratedCall
-  readonly moment: ContextInputs
+  readonly inputs: ContextInputs
   readonly effect: Effect
 }
 
@@ -149,7 +149,7 @@ export class Rehearsal {
     const replicaDiff = this.diffEffects(effect, this.effectOn(this.replica, call, inputs))
     if (replicaDiff !== null) throw this.externalStateMistake(call, replicaDiff)
     const ofRestored = this.diffEffects(effect, this.effectOn(this.restored, call, inputs))
-    const scene = { before: this.saved, call, moment: inputs, effect }
+    const scene = { before: this.saved, call, inputs, effect }
     if (ofRestored !== null) throw this.restoreMistake(scene, ofRestored)
     this.recordedCalls.push({ ...scene, effect: this.repeat(scene) })
     this.schedule.addAll(inputs.nowMs, effect.scheduled)
@@ -248,8 +248,8 @@ export class Rehearsal {
     return restored
   }
 
-  private repeat({ before, call, moment }: RecordedCall): Effect {
-    return this.effectOn(this.subject.restore(before, `before ${call.name}`), call, moment)
+  private repeat({ before, call, inputs }: RecordedCall): Effect {
+    return this.effectOn(this.subject.restore(before, `before ${call.name}`), call, inputs)
   }
 
   private checkRepeats(scene: RecordedCall): void {

@@ -89,7 +89,7 @@ export async function runGroup(
     { ...lab, seed, events },
     {
       world,
-      say: () => {},
+      log: () => {},
       isSilent: true,
       rules: faultCheckRules(lab.expect),
       onStarted: node => void (MEMBERS.includes(node.name) ? members.begin(node) : callers.begin(node)),
@@ -131,7 +131,7 @@ export async function runGroup(
     versions,
     areClocksRight: wrongClocks.length <= 1,
     history: recorder.events,
-    closing: outcome.closing,
+    finalLedger: outcome.closing,
     faults: events.length + blows + memberFaults.count,
     trace: end.trace,
   }

@@ -31,8 +31,8 @@ function judge(text: string, ids: number[], count = ids.length, stepsMax?: numbe
     return { type, f: f === 'read' ? 'ask' : 'run', process: id, value, time }
   })
   const ledger = ids.map(id => ({ id, nowMs: 0, seed: 0 }))
-  const closing = { ledger, scheduled: [], migratedAt: null, digest: hashState(subject, { count }) }
-  judgeGroup(new SubjectVersions(subject), { history, closing, areClocksRight: false }, stepsMax)
+  const finalLedger = { ledger, scheduled: [], migratedAt: null, digest: hashState(subject, { count }) }
+  judgeGroup(new SubjectVersions(subject), { history, finalLedger, areClocksRight: false }, stepsMax)
 }
 
 const ONE = 'invoke up 1, ok up 1 0 1'
@@ -79,6 +79,6 @@ it.each([
   const ledger = [0, 20].map((nowMs, at) => ({ id: at + 1, nowMs, seed: 0 }))
   const scheduled = times.map(nowMs => ({ number: 1, position: 1, nowMs, seed: 0 }))
   const judged = new SubjectVersions(new Subject(delayed, { up: () => undefined }))
-  const closing = { ledger, scheduled, migratedAt: null, digest: '' }
-  expect(() => judgeGroup(judged, { history, closing, areClocksRight: false })).toThrow(text)
+  const finalLedger = { ledger, scheduled, migratedAt: null, digest: '' }
+  expect(() => judgeGroup(judged, { history, finalLedger, areClocksRight: false })).toThrow(text)
 })

@@ -38,7 +38,7 @@ const isCommand = ({ f }: Operation): boolean => f !== 'ask'
 export interface GroupHistory {
   /** Its times are in µs since the start. */
   readonly history: readonly HistoryEvent[]
-  readonly closing: FinalLedger
+  readonly finalLedger: FinalLedger
   /** Whether at most one member ever had a wrong clock. */
   readonly areClocksRight: boolean
 }
@@ -46,18 +46,18 @@ export interface GroupHistory {
 /** @throws Mistake */
 export function judgeGroup(
   versions: SubjectVersions,
-  { history, closing, areClocksRight }: GroupHistory,
+  { history, finalLedger, areClocksRight }: GroupHistory,
   stepsMax = SEARCH_STEPS_MAX,
 ): void {
   const operations = operationsOf(history)
-  const commands = commandsInOrder(versions, history, operations, closing)
+  const commands = commandsInOrder(versions, history, operations, finalLedger)
   const queries = operations.filter(one => !isCommand(one) && one.result !== undefined)
   findOrder(versions, commands, queries, stepsMax)
-  replay(versions, commands, queries, closing)
+  replay(versions, commands, queries, finalLedger)
   const eventTimeMs = (event: number): number => (history[event]?.time ?? Number.POSITIVE_INFINITY) / 1_000
   const timed = commands.map((operation, at) => ({
     operation,
-    nowMs: closing.ledger[at]!.nowMs,
+    nowMs: finalLedger.ledger[at]!.nowMs,
     startMs: eventTimeMs(operation.start),
     endMs: eventTimeMs(operation.end),
   }))
@@ -136,7 +136,7 @@ function replay(
     const { outcome: due, scheduled: requests } = versions.perform(own, call, inputs)
     schedule.addAll(inputs.nowMs, acceptedRequests(requests, schedule.lastNumber))
     if (reply === undefined || isSameOutcome(due, reply.outcome)) return
-    const subject = versions.of(call)
+    const subject = versions.subjectFor(call)
     throw subject.mistake(
       'order',
       call.name,
@@ -173,7 +173,7 @@ function replay(
     perform(call, line, fired ? undefined : replyOf(commands[position++]!))
     nowMs = line.nowMs
   }
-  if (hashState(versions.of(own), own.state) !== digest)
+  if (hashState(versions.subjectFor(own), own.state) !== digest)
     throw new Mistake(
       'order',
       'the group ends in another state than a single copy that runs the same commands',

@@ -173,7 +173,7 @@ export class LedgeredMachine {
 
   /** With a snapshot of the user's, the ledger counts towards the size. */
   private isSmall(own: VersionedState): boolean {
-    const { machine } = this.versions.of(own)
+    const { machine } = this.versions.subjectFor(own)
     return machine.snapshot === undefined && sizeWithin(machine, own.state, UNDONE_BYTES_MAX / 4) !== null
   }
 
@@ -208,7 +208,7 @@ export class LedgeredMachine {
     if (this.firstMistake !== null || unfinished === null) return this.firstMistake
     const text = `${versions.formatCall(unfinished)} does not end within its time limit`
     const hint = 'look for a loop; if it is only slow, raise "timeLimitMs"'
-    return versions.of(unfinished).mistake('ends', unfinished.name, text, hint)
+    return versions.subjectFor(unfinished).mistake('ends', unfinished.name, text, hint)
   }
 
   /** After an endless call it makes no other, since each might take as long. */

@@ -107,10 +107,10 @@ export class SimulatedMembers {
       let group: Group | undefined
       try {
         const link = await linkToLeader(operator, this.machine.name, endpoints, {
-          isOver: false,
-          obstacle: null,
+          isFinished: false,
+          lastError: null,
         })
-        group = Group.over(operator, link!)
+        group = Group.fromLink(operator, link!)
         await change(group, (await group.membersFromLeader()).members)
         this.changeError = null
         return

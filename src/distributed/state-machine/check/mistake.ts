@@ -24,7 +24,7 @@ interface MistakeDetails {
   /** What to do. */
   readonly hint: string
   /** File and line. */
-  readonly place?: string | null
+  readonly location?: string | null
 }
 
 export class Mistake extends Error {
@@ -32,11 +32,11 @@ export class Mistake extends Error {
   readonly hint: string
   readonly place: string | null
 
-  constructor(rule: MachineRule, text: string, { hint, place = null }: MistakeDetails) {
+  constructor(rule: MachineRule, text: string, { hint, location = null }: MistakeDetails) {
     super(text)
     this.rule = rule
     this.hint = hint
-    this.place = place
+    this.place = location
   }
 }
 

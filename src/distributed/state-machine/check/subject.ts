@@ -113,7 +113,7 @@ export class Subject {
     const site = errorLocation(machine, null)
     const thrownAt = error instanceof Error ? errorLocation(machine, error) : null
     const isInFile = thrownAt?.replace(/\d+$/, '') === site?.replace(/\d+$/, '')
-    return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : hookLocation(machine, hook) })
+    return new Mistake(rule, text, { hint, location: isInFile ? thrownAt : hookLocation(machine, hook) })
   }
 
   /** Such as `the command buy(2)`. */
@@ -149,8 +149,8 @@ export class Subject {
     }
   }
 
-  private enter<T>(who: string, hostHint: string | null, work: () => T): T {
-    running = { subject: this, who, hostHint }
+  private enter<T>(label: string, hostHint: string | null, work: () => T): T {
+    running = { subject: this, label, hostHint }
     try {
       return work()
     } finally {
@@ -207,7 +207,7 @@ export class Subject {
       const hint = 'it must return an argument in every state, also in the first'
       throw new Mistake('calls', `${who} throws: ${thrownMessage(error)}`, {
         hint,
-        place: errorLocation(this.machine, error),
+        location: errorLocation(this.machine, error),
       })
     }
     return { name, argument: this.encode(value, 'argument', name) }
@@ -317,19 +317,19 @@ export class Subject {
 }
 
 /** The user's function that runs now. A command has no `hostHint`, since its hint depends on what it reads. */
-let running: { readonly subject: Subject; readonly who: string; readonly hostHint: string | null } | null =
+let running: { readonly subject: Subject; readonly label: string; readonly hostHint: string | null } | null =
   null
 /** It is not thrown at once, since the user's code might catch it. */
 let hostRead: Mistake | null = null
 
 function noteHostRead({ call, gives, trace }: HostRead): boolean {
   if (running === null) return false
-  const { subject, who, hostHint } = running
-  const text = `${describeFunction(subject, who)} ${call.endsWith(')') ? 'calls' : 'reads'} ${call}, which ${HOST_READ_EFFECTS[gives]}`
+  const { subject, label, hostHint } = running
+  const text = `${describeFunction(subject, label)} ${call.endsWith(')') ? 'calls' : 'reads'} ${call}, which ${HOST_READ_EFFECTS[gives]}`
   const isValue = gives === 'time' || gives === 'random'
   hostRead ??= new Mistake('host', text, {
     hint: (isValue ? hostHint : null) ?? HOST_HINTS[gives],
-    place: errorLocation(subject.machine, trace),
+    location: errorLocation(subject.machine, trace),
   })
   return true
 }
@@ -366,8 +366,8 @@ export function runWatched(timeoutMs: number, work: () => void): void {
       if (last === null) throw new Mistake('ends', text, { hint })
       throw last.subject.mistake(
         'ends',
-        last.who,
-        `${text}: ${describeFunction(last.subject, last.who)} still runs`,
+        last.label,
+        `${text}: ${describeFunction(last.subject, last.label)} still runs`,
         hint,
       )
     }

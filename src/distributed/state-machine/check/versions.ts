@@ -26,12 +26,12 @@ export class SubjectVersions {
     this.last = subject
   }
 
-  of({ version }: { readonly version: number }): Subject {
+  subjectFor({ version }: { readonly version: number }): Subject {
     return version === this.last.machine.version ? this.last : this.first
   }
 
   formatCall(call: VersionedCall): string {
-    return this.of(call).formatCall(call)
+    return this.subjectFor(call).formatCall(call)
   }
 
   initial(): VersionedState {
@@ -45,7 +45,7 @@ export class SubjectVersions {
 
   /** As {@link Subject.perform}. */
   perform(own: VersionedState, call: VersionedCall, inputs: ContextInputs, outer?: TableTransaction | null) {
-    const subject = this.of(own)
+    const subject = this.subjectFor(own)
     const isMeant =
       call.version === own.version && (subject.isCommand(call.name) || subject.queries.includes(call.name))
     const outcome: CallerOutcome = isMeant ? subject.perform(own.state, call, inputs, outer) : SUPERSEDED

@@ -23,7 +23,7 @@ const DONE = Promise.resolve()
 
 const TOO_MANY: CallFailure = {
   code: 'ERR_BUSY',
-  why: `this client waits for ${OPEN_CALLS_MAX} calls, or for 256 MiB of arguments; await some before you make more`,
+  reason: `this client waits for ${OPEN_CALLS_MAX} calls, or for 256 MiB of arguments; await some before you make more`,
 }
 const TOO_SLOW = 'its members reach each other, but too slowly to keep a leader: raise electionMs'
 const OTHER_GROUP =
@@ -192,7 +192,7 @@ export class CallQueue {
           if (!this.isClosed) await link.backOff(moves)
         } else
           for (const call of batch)
-            this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : toCallFailure(error))
+            this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', reason: OTHER_GROUP } : toCallFailure(error))
       }
     }
     this.isSending = false
@@ -224,12 +224,12 @@ export class CallQueue {
 
   /** A member's own refusal says more than a lost connection does. */
   private likelyCause(): StackError | null {
-    const { lastError: obstacle, link } = this
+    const { lastError, link } = this
     const reason = link.leaderlessReason
     if (reason === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
     if (reason === 'out-of-reach') return unreachableError()
-    const isVague = obstacle === null || obstacle instanceof RpcError
-    return isVague && reason !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
+    const isVague = lastError === null || lastError instanceof RpcError
+    return isVague && reason !== null ? new StackError('ERR_BUSY', NO_LEADER) : lastError
   }
 
   close(): void {

@@ -57,7 +57,7 @@ export class AwaitedChanges {
     if (this.isClosed) throw callError(`${machine.name}.${name}`, CLOSED, false)
     if (queues.size >= WAITS_PER_ADDRESS_MAX) {
       const reason = `this client waits for ${WAITS_PER_ADDRESS_MAX} changes already; let one query watch several things`
-      throw callError(`${machine.name}.${name}`, { code: 'ERR_BUSY', why: reason }, false)
+      throw callError(`${machine.name}.${name}`, { code: 'ERR_BUSY', reason }, false)
     }
     const ended = new AbortController()
     let known = former
@@ -70,7 +70,7 @@ export class AwaitedChanges {
     // An attempt that failed long ago says nothing about the present one.
     const queue = new CallQueue(this.runtime, this.link, machine.name, send, (ms, lastError) =>
       this.link.leaderlessReason === null
-        ? { code: 'ERR_TIMED_OUT', why: `no other answer than changedFrom within ${ms} ms` }
+        ? { code: 'ERR_TIMED_OUT', reason: `no other answer than changedFrom within ${ms} ms` }
         : timedOut(ms, lastError),
     )
     queues.add(queue)

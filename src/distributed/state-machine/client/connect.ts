@@ -129,7 +129,7 @@ async function connectWithin(
   signal: AbortSignal | undefined,
 ): Promise<MachineLink> {
   checkNames(host, endpoints)
-  const search: LeaderSearch = { isOver: signal?.aborted === true, obstacle: null }
+  const search: LeaderSearch = { isFinished: signal?.aborted === true, lastError: null }
   const waiting = new AbortController()
   const stop = (): void => waiting.abort()
   signal?.addEventListener('abort', stop)
@@ -142,7 +142,7 @@ async function connectWithin(
   } catch (error) {
     throw callError(name, toCallFailure(error), false)
   } finally {
-    search.isOver = true
+    search.isFinished = true
     signal?.removeEventListener('abort', stop)
     host.runtime.ends.delete(stop)
     keepaliveOf(host)?.unref()
@@ -153,7 +153,7 @@ async function connectWithin(
     () => {},
   )
   if (host.runtime.gone !== null) throw callError(name, toCallFailure(host.runtime.gone), false)
-  throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
+  throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.lastError), false)
 }
 
 function createClient(host: SocketHost, machine: StateMachine, link: CallLink, defaultMs: number): object {

@@ -4,7 +4,7 @@ import { RpcError } from '../../rpc/index.ts'
 
 export interface CallFailure {
   readonly code: ErrorCode
-  readonly why: string
+  readonly reason: string
   readonly cause?: unknown
 }
 
@@ -12,11 +12,7 @@ const NOT_DONE_HINT = 'nothing was done'
 const UNKNOWN_OUTCOME_HINT = 'the command may have been done, but not twice: make a query to find out'
 
 /** @param call - such as `tickets.buy` */
-export function callError(
-  call: string,
-  { code, why: reason, cause }: CallFailure,
-  mayHaveRun: boolean,
-): RpcError {
+export function callError(call: string, { code, reason, cause }: CallFailure, mayHaveRun: boolean): RpcError {
   const remedy =
     cause instanceof StackError && cause.hint !== undefined && hasOwnHint(cause) ? `: ${cause.hint}` : ''
   return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${reason}`, {
@@ -34,21 +30,21 @@ export const withoutProcedure = (error: Error): string =>
 
 export const toCallFailure = (error: unknown): CallFailure => ({
   code: error instanceof StackError ? error.code : 'ERR_HOST',
-  why: withoutProcedure(error as Error),
+  reason: withoutProcedure(error as Error),
   cause: error,
 })
 
 export const cancelled = ({ reason }: AbortSignal): CallFailure => ({
   code: 'ERR_CONN_ABORTED',
-  why: 'the caller cancelled it',
+  reason: 'the caller cancelled it',
   cause: reason,
 })
 
 /** @param obstacle - why the last attempt failed; null if none has */
 export const timedOut = (timeoutMs: number, obstacle: StackError | null): CallFailure => ({
   code: 'ERR_TIMED_OUT',
-  why: `no answer within ${timeoutMs} ms${obstacle === null ? '' : `: ${withoutProcedure(obstacle)}`}`,
+  reason: `no answer within ${timeoutMs} ms${obstacle === null ? '' : `: ${withoutProcedure(obstacle)}`}`,
   cause: obstacle ?? undefined,
 })
 
-export const CLOSED: CallFailure = { code: 'ERR_STREAM_CLOSED', why: 'the client is closed' }
+export const CLOSED: CallFailure = { code: 'ERR_STREAM_CLOSED', reason: 'the client is closed' }

@@ -42,13 +42,13 @@ export class LazyLink implements CallLink {
     const deadline = after(clock.now(), milliseconds(backoff(SEARCH_MS, SEARCH_MS_MAX, this.searches++)))
     const isOver = (): boolean => this.isClosed || clock.now() >= deadline
     const search = {
-      get isOver() {
+      get isFinished() {
         return isOver()
       },
-      obstacle: null as StackError | null,
+      lastError: null as StackError | null,
     }
     this.link = await linkToLeader(this.host, this.name, this.endpoints, search)
-    if (this.link === null) throw search.obstacle ?? new StackError('ERR_BUSY', NO_LEADER)
+    if (this.link === null) throw search.lastError ?? new StackError('ERR_BUSY', NO_LEADER)
     if (this.isClosed) this.link.close()
     return this.link
   }

@@ -71,9 +71,9 @@ export const unreachableError = (): StackError =>
 
 /** The wait for a first leader, which its owner ends. */
 export interface LeaderSearch {
-  isOver: boolean
+  isFinished: boolean
   /** Why the last attempt failed. */
-  obstacle: StackError | null
+  lastError: StackError | null
 }
 
 /**
@@ -88,20 +88,20 @@ export async function linkToLeader(
 ): Promise<MachineLink | null> {
   const program = machineProgram(name)
   let link: MachineLink | null = null
-  for (let round = 0; !search.isOver; round++)
+  for (let round = 0; !search.isFinished; round++)
     try {
       const timeoutMs = backoff(CONNECT_MS, CONNECT_MS_MAX, round)
       link ??= await LeaderLink.connectTo(host, program, endpoints, { timeoutMs, staysWithFirst: true })
       await learnGroupId(link)
       // The first connection holds calls back while its server is down, which would hide that they are not done.
       link.current.drop()
-      if (!search.isOver) return link
+      if (!search.isFinished) return link
     } catch (error) {
       if (!isTemporary(error) || host.runtime.gone !== null) {
         link?.close()
         throw error
       }
-      search.obstacle = link?.leaderlessReason === 'out-of-reach' ? unreachableError() : error
+      search.lastError = link?.leaderlessReason === 'out-of-reach' ? unreachableError() : error
       await (link?.backOff() ?? delay(host.runtime, RETRY_MS))
     }
   link?.close()

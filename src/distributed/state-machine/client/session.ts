@@ -22,7 +22,7 @@ const CLOSE_OPTIONS = { timeoutMs: 1_000 }
 
 const SESSION_LOST: CallFailure = {
   code: 'ERR_TIMED_OUT',
-  why: "its reply was lost, and the group has forgotten this client's session since",
+  reason: "its reply was lost, and the group has forgotten this client's session since",
 }
 
 const SLOW_QUERY_LOST = 'the query took long, and its member did not answer; it is not repeated on another'
@@ -75,7 +75,7 @@ export class ClientSession {
       if (reply !== undefined) queue.answer(call, reply)
     } catch (error) {
       if (!(error instanceof RpcError) || error.outcome !== 'unknown') throw error
-      queue.fail(call, { code: error.code, why: SLOW_QUERY_LOST, cause: error })
+      queue.fail(call, { code: error.code, reason: SLOW_QUERY_LOST, cause: error })
     }
   }
 

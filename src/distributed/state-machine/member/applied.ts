@@ -42,7 +42,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   private isReplaced = false
   /** A snapshot that is not written until a majority has agreed with its state. */
   private pendingSnapshot: {
-    readonly taken: CapturedSnapshot
+    readonly snapshot: CapturedSnapshot
     readonly decide: (mayWrite: boolean) => void
   } | null = null
 
@@ -142,16 +142,16 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     if (this.fault !== null || this.isCatchingUp || (this.isStopping && !this.applier.isAgreed))
       return Promise.resolve(null)
     if (this.loading.isInProgress) return Promise.resolve(null)
-    const taken = this.applier.snapshot()
+    const snapshot = this.applier.snapshot()
     return new Promise(resolve => {
-      this.pendingSnapshot = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }
+      this.pendingSnapshot = { snapshot, decide: mayWrite => resolve(mayWrite ? snapshot.parts : null) }
       this.decideOnSnapshot()
     })
   }
 
   private decideOnSnapshot(): void {
     const { pendingSnapshot: held, fault } = this
-    if (held === null || (fault === null && !held.taken.isAgreed())) return
+    if (held === null || (fault === null && !held.snapshot.isAgreed())) return
     this.pendingSnapshot = null
     held.decide(fault === null)
   }

@@ -17,20 +17,20 @@ import type { Peers } from './peers.ts'
 /** What a listed member has answered, or why it has not. */
 export interface MemberReply {
   readonly endpoint: MemberAddress
-  readonly answer: DescribeReply | Error
+  readonly reply: DescribeReply | Error
 }
 
 export type BootstrapStep =
   | { readonly kind: 'found' }
   | { readonly kind: 'join'; readonly leader: MemberAddress }
-  | { readonly kind: 'wait'; readonly why: string }
+  | { readonly kind: 'wait'; readonly reason: string }
 
-const wait = (reason: string): BootstrapStep => ({ kind: 'wait', why: reason })
+const wait = (reason: string): BootstrapStep => ({ kind: 'wait', reason })
 
 /** @param peers - all listed members but this one, in their order */
 export function nextStep(isFirst: boolean, peers: readonly MemberReply[]): BootstrapStep {
-  const replies = peers.flatMap(({ endpoint, answer }) =>
-    answer instanceof Error ? [] : [{ endpoint, ...answer }],
+  const replies = peers.flatMap(({ endpoint, reply }) =>
+    reply instanceof Error ? [] : [{ endpoint, ...reply }],
   )
   const inGroup = replies.filter(({ group }) => group.stage !== MemberStage.WAITING)
   if (new Set(inGroup.map(({ group }) => group.cluster).filter(id => id !== 0n)).size > 1)
@@ -43,7 +43,7 @@ export function nextStep(isFirst: boolean, peers: readonly MemberReply[]): Boots
     return wait(
       `${formatEndpoint(inGroup[0].endpoint)} is in a group that has no leader: start a majority of its members. If their disks are lost, rescue its data with "putnext kv save --survivor"`,
     )
-  for (const { endpoint, answer } of peers)
+  for (const { endpoint, reply: answer } of peers)
     if (answer instanceof Error)
       return wait(
         `a new group needs all listed members. ${formatEndpoint(endpoint)}: ${describeFailure(answer)}`,
@@ -94,13 +94,12 @@ export class Bootstrap {
     const replies = await Promise.all(
       listed.filter(endpoint => endpoint !== this.own).map(endpoint => this.queryMember(endpoint)),
     )
-    const isSelf = ({ answer }: MemberReply): boolean =>
-      !(answer instanceof Error) && answer.group.self === self
+    const isSelf = ({ reply }: MemberReply): boolean => !(reply instanceof Error) && reply.group.self === self
     this.own ??= replies.find(isSelf)?.endpoint
     const peerReplies = replies.filter(({ endpoint }) => endpoint !== this.own)
     try {
       const step = this.configMismatch(peerReplies.find(isSelf)) ?? nextStep(this.canBootstrap, peerReplies)
-      if (step.kind === 'wait') this.waitReason = step.why
+      if (step.kind === 'wait') this.waitReason = step.reason
       else await (step.kind === 'found' ? found() : this.join(step.leader))
     } catch (error) {
       this.waitReason = describeFailure(error as Error)
@@ -119,15 +118,15 @@ export class Bootstrap {
 
   private async queryMember(endpoint: MemberAddress): Promise<MemberReply> {
     const { peers, machine } = this.options
-    const answer = await peers
-      .ask(endpoint, rpc => describeMember(rpc, machine))
+    const reply = await peers
+      .call(endpoint, rpc => describeMember(rpc, machine))
       .catch((error: Error) => error)
-    return { endpoint, answer }
+    return { endpoint, reply }
   }
 
   private async join(leader: MemberAddress): Promise<void> {
     const request = { wish: MemberAction.ADD_MEMBER, name: '', ...this.own! }
-    const refusal = await this.options.peers.ask(leader, rpc =>
+    const refusal = await this.options.peers.call(leader, rpc =>
       new MachineV1Client(rpc).changeMembers(request),
     )
     this.waitReason =

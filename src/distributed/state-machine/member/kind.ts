@@ -36,7 +36,7 @@ export function machineKind(
     apiOf: rpc => new MachineV1Client(rpc),
     applyInterval: APPLY_INTERVAL,
     hasEarlyHeartbeats: true,
-    objectionTo: rpc => checkJoin(rpc, name, current()?.plain.applier),
+    checkCompatible: rpc => checkJoin(rpc, name, current()?.plain.applier),
     restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, clock),
   })
 }

@@ -82,6 +82,6 @@ async function requestComparison({ supervisor, peers, leader }: StoppingMember):
   const { id, leader: endpoint, state } = supervisor.replica!
   if (endpoint === null || endpoint.id === id) return (await leader()?.compareForStop(id)) ?? 0
   return peers
-    .ask(endpoint, rpc => new MachineV1Client(rpc).stopping({ cluster: state.cluster, member: id }))
+    .call(endpoint, rpc => new MachineV1Client(rpc).stopping({ cluster: state.cluster, member: id }))
     .catch(() => 0)
 }

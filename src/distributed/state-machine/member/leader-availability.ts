@@ -42,7 +42,7 @@ export class LeaderAvailability {
     const { all, voters } = raft.core.members
     const otherVoters = all.filter(({ id }) => id !== raft.core.id && voters.includes(id))
     const replies = await Promise.allSettled(
-      otherVoters.map(other => peers.ask(other, rpc => new MachineV1Client(rpc).members())),
+      otherVoters.map(other => peers.call(other, rpc => new MachineV1Client(rpc).members())),
     )
     const count = replies.filter(({ status }) => status === 'fulfilled').length
     return count === otherVoters.length || 2 * count > voters.length

@@ -46,7 +46,7 @@ export class MachineLeader {
   hasNoSuccessor = false
   readonly negotiation: Negotiation
   readonly waiting: WaitingQueries
-  readonly absence: LeaderAvailability
+  readonly availability: LeaderAvailability
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
   private announcedLevel = 0
@@ -60,7 +60,7 @@ export class MachineLeader {
   constructor(options: LeaderOptions) {
     this.options = options
     this.waiting = new WaitingQueries(options.runtime, options.applied, options.queryRunner)
-    this.absence = new LeaderAvailability(options)
+    this.availability = new LeaderAvailability(options)
     this.negotiation = new Negotiation(options, entry => this.propose(entry))
   }
 
@@ -181,7 +181,7 @@ export class MachineLeader {
     const request = { cluster: applied.log.cluster, member: member.id, index }
     while (!round.aborted && !this.isClosed) {
       const report = await peers
-        .ask(member, rpc => new MachineV1Client(rpc).report(request))
+        .call(member, rpc => new MachineV1Client(rpc).report(request))
         .catch(() => null)
       if (report === null || report.length > 0) return report
       await delay(runtime, REPORT_INTERVAL_MS)
@@ -195,7 +195,7 @@ export class MachineLeader {
     const { voters } = this
     let [faulty, isOffered] = [1, false]
     const consider = async (member: Member): Promise<void> => {
-      const reply = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
+      const reply = await peers.call(member, rpc => describeMember(rpc, name)).catch(() => null)
       if (reply?.group.self !== member.id || this.isClosed) return
       if (reply.fault !== '') faulty++
       else if (!isOffered && raft.core.successors(runtime.clock.now()).includes(member.id)) {

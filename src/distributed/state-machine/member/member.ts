@@ -44,7 +44,7 @@ export interface MachineMemberOptions extends StateMachineMemberOptions {
   /** Addresses or names of the members that may call, if they differ from `members`. */
   readonly listed?: readonly string[] | undefined
   /** Where the user writes `from`, if not in the node's file. */
-  readonly placeOfFrom?: string | undefined
+  readonly fromLocation?: string | undefined
   /** Called for each command that runs here, also when the log is replayed. */
   readonly onCommand?: ((command: ExecutedCommand) => void) | undefined
 }
@@ -74,7 +74,7 @@ export class MachineMember implements ServedMember {
     const { address, own } = ownAddress(host, listed, { ...options, port })
     const peers = new Peers(host, electionMs)
     const settings = { disk, folder: directory, name, address, port, electionMs, snapshotBytes, segmentBytes }
-    const found = (): Promise<void> => this.supervisor.membership.found()
+    const found = (): Promise<void> => this.supervisor.membership.bootstrap()
     this.host = host
     this.machine = machine
     this.peers = peers
@@ -97,7 +97,7 @@ export class MachineMember implements ServedMember {
     this.supervisor = new ReplicaSupervisor(host, kind, {
       ...settings,
       from: options.from,
-      placeOfFrom: options.placeOfFrom,
+      fromLocation: options.fromLocation,
       listed: options.listed ?? listed.map(one => one.address),
     })
     this.log = new MemberEvents(this.supervisor)
@@ -224,7 +224,7 @@ export class MachineMember implements ServedMember {
     return this.bootstrap !== null
   }
 
-  get mayFound(): boolean {
+  get canBootstrap(): boolean {
     return this.bootstrap?.canBootstrap === true
   }
 

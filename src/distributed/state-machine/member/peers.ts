@@ -20,7 +20,7 @@ export class Peers {
   }
 
   /** After a failure, the next question resolves the name again, and takes a new connection. */
-  async ask<T>(endpoint: MemberAddress, request: (rpc: RpcClient) => Promise<T>): Promise<T> {
+  async call<T>(endpoint: MemberAddress, request: (rpc: RpcClient) => Promise<T>): Promise<T> {
     const key = formatEndpoint(endpoint)
     const client = this.clients.get(key) ?? this.connect(key, endpoint)
     try {

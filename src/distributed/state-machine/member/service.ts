@@ -61,7 +61,7 @@ const BOOTSTRAPS_ITSELF = 'this member founds or joins a group by its list of me
 /** What the service needs to know of its member. */
 export interface ServedMember {
   readonly isListed: boolean
-  readonly mayFound: boolean
+  readonly canBootstrap: boolean
   /** What the member waits for before its group begins; null if nothing. */
   readonly bootstrapBlocker: string | null
   readonly hasNoSuccessor: boolean
@@ -74,7 +74,7 @@ export interface ServedMember {
   readonly queryRunner: QueryRunner
   readonly time: Timekeeper
   /** Null unless the member leads. */
-  readonly leader: { readonly waiting: WaitingQueries; readonly absence: LeaderAvailability } | null
+  readonly leader: { readonly waiting: WaitingQueries; readonly availability: LeaderAvailability } | null
 }
 
 type RefusalReply = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -131,7 +131,7 @@ export class MachineService implements MachineV1Service {
     return {
       machine: machine.name,
       machineVersion: machine.version,
-      mayFound: member.mayFound,
+      mayFound: member.canBootstrap,
       fault: truncateDetail(fault ? messageWithHint(fault) : (supervisor.state?.distrust ?? '')),
       founding: truncateDetail(member.bootstrapBlocker ?? ''),
       group,
@@ -186,7 +186,7 @@ export class MachineService implements MachineV1Service {
       if (isSlow) {
         const known = runner.cachedReply(first)
         if (known !== null) return { isDone: true, replies: [known] }
-        if (!runner.mayRunLong || !(await leader?.absence.canBlock())) throw queryMustWait()
+        if (!runner.mayRunLong || !(await leader?.availability.canBlock())) throw queryMustWait()
       }
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
@@ -329,7 +329,7 @@ export class MachineService implements MachineV1Service {
     const client = clientAddressOf(context)
     let bytes = 0
     for (const { argument } of calls) bytes += CALL_BYTES + argument.length
-    const limit = this.quotas.takeRequest(client, bytes)
+    const limit = this.quotas.acquireRequest(client, bytes)
     if (limit !== null) return toRefusalReply(new StoreRefusal(limit))
     try {
       return await action()

@@ -82,7 +82,7 @@ export async function startStateMachine(
     ...options,
     disk,
     addresses,
-    placeOfFrom: `the options of ${CALL}`,
+    fromLocation: `the options of ${CALL}`,
     name: name ?? memberName(host, options),
   })
   const abandon = (): void => void member.abandon()

@@ -81,7 +81,7 @@ async function queryCapabilities(
     throw error
   }
   return peers
-    .ask(member, rpc => new MachineV1Client(rpc).capabilities(version).then(checkReply, onError))
+    .call(member, rpc => new MachineV1Client(rpc).capabilities(version).then(checkReply, onError))
     .catch(() => 'silent' as const)
 }
 

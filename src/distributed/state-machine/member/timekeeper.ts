@@ -144,7 +144,7 @@ export class Timekeeper {
   /** @returns null if the member does not answer */
   private fetchClock(member: Member, { peers }: Leadership): Promise<number | null> {
     return peers
-      .ask(member, rpc =>
+      .call(member, rpc =>
         new MachineV1Client(rpc).clock().catch(error => {
           // A member of 0.7.0 takes the leader's word for the time.
           if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return this.readWallClock()

@@ -29,7 +29,7 @@ interface VersionedQuery extends Query {
 
 interface WaitingQuery extends VersionedQuery {
   /** The answer that all these callers have. */
-  readonly known: Uint8Array
+  readonly lastReply: Uint8Array
   /** Each gets the new answer, or null if it should ask again. */
   readonly callers: Set<(reply: Uint8Array | null) => void>
 }
@@ -98,7 +98,7 @@ export class WaitingQueries {
       const key = keyOf(request)
       const equal = this.queries.get(key)
       const isCurrent = equal !== undefined && this.isUnchanged
-      const reply = isCurrent ? equal.known : (this.evaluate([queryOf(request)])[0] ?? null)
+      const reply = isCurrent ? equal.lastReply : (this.evaluate([queryOf(request)])[0] ?? null)
       if (equal !== undefined) this.replyIfChanged(equal, reply)
       return reply !== null && bytesEqual(reply, request.known)
         ? await this.join(key, request, signal)
@@ -134,7 +134,7 @@ export class WaitingQueries {
       name,
       argument,
       version,
-      known: request.known,
+      lastReply: request.known,
       callers: new Set(),
     })
     return new Promise(resolve => {
@@ -160,8 +160,8 @@ export class WaitingQueries {
     )
   }
 
-  private replyIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array | null): void {
-    if (reply === null || !bytesEqual(reply, known)) for (const resolve of callers) resolve(reply)
+  private replyIfChanged({ lastReply, callers }: WaitingQuery, reply: Uint8Array | null): void {
+    if (reply === null || !bytesEqual(reply, lastReply)) for (const resolve of callers) resolve(reply)
   }
 
   /** Call it after entries were applied. */

@@ -72,7 +72,7 @@ export class EncodedRows {
   }
 
   /** @returns the first row at or after `sequence` */
-  from(sequence: number): { sequence: number; key: TableKey } | undefined {
+  firstFrom(sequence: number): { sequence: number; key: TableKey } | undefined {
     for (let position = this.pageOf(sequence); position < this.pages.length; position++) {
       const { cells } = this.pages[position]!
       const at = offsetIn(cells, sequence)

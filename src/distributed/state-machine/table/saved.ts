@@ -65,7 +65,7 @@ export class PlainStateReader {
   add(part: Uint8Array): void {
     const reader = new CborReader(part, 0, number => (this.tables[number] ??= new Table()))
     if (this.state === undefined) {
-      this.state = reader.whole()
+      this.state = reader.finalValue()
       return
     }
     const { rows } = storeOf(this.tables[reader.head(cbor.UNSIGNED)]!)

@@ -21,7 +21,7 @@ export class TableStore implements StoredTable, TouchedTable, CreatedTable {
   private transaction: TableTransaction | null = null
 
   constructor() {
-    running.transaction?.made.push(this)
+    running.transaction?.created.push(this)
   }
 
   get hash(): number {
@@ -79,7 +79,7 @@ export class TableStore implements StoredTable, TouchedTable, CreatedTable {
   keepRows(): () => void {
     const { rows, decodedRows: open } = this
     const retained = new EncodedRows(0)
-    for (let at = rows.from(0); at !== undefined; at = rows.from(at.sequence + 1))
+    for (let at = rows.firstFrom(0); at !== undefined; at = rows.firstFrom(at.sequence + 1))
       try {
         const row = open.has(at.key) ? encodeRow(open.get(at.key)) : rows.rowAt(at.sequence)
         if (row !== UNWRITTEN) retained.write(at.key, row, undefined)

@@ -86,7 +86,7 @@ export class Table<Key extends string | number, Row> implements Iterable<[Key, R
   /** The keys, oldest first. No row is decoded, and rows may be added or deleted meanwhile. */
   *keys(): IteratorObject<Key, undefined> {
     const store = this.#store
-    for (let row = store.rows.from(0); row !== undefined; row = store.rows.from(row.sequence + 1))
+    for (let row = store.rows.firstFrom(0); row !== undefined; row = store.rows.firstFrom(row.sequence + 1))
       yield row.key as Key
   }
 

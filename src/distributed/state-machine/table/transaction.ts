@@ -22,11 +22,11 @@ export const running: { transaction: TableTransaction | null } = ((
 export class TableTransaction {
   readonly touched: TouchedTable[] = []
   /** They have no former rows. If the rest of the state is not undone, one may stay in the place of another. */
-  readonly made: CreatedTable[] = []
+  readonly created: CreatedTable[] = []
   readonly undos: (() => void)[] = []
 
   get isEmpty(): boolean {
-    return this.touched.length + this.made.length + this.undos.length === 0
+    return this.touched.length + this.created.length + this.undos.length === 0
   }
 
   /** Follow it with `commit` or `rollBack`. */
@@ -42,12 +42,12 @@ export class TableTransaction {
   /** @throws TypeError if a row is not a plain value */
   commit(): void {
     for (const table of this.touched) table.flush()
-    if (this.made.length > 0) this.made.length = 0
+    if (this.created.length > 0) this.created.length = 0
   }
 
   /** It may also follow `commit`, once all later transactions are rolled back. */
   rollBack(): void {
-    const retained = this.made.splice(0).map(table => table.keepRows())
+    const retained = this.created.splice(0).map(table => table.keepRows())
     for (const table of this.touched) table.discard()
     while (this.undos.length > 0) this.undos.pop()!()
     for (const putBack of retained) putBack()
@@ -73,7 +73,7 @@ export function withReadTransaction<Result>(work: () => Result): Result {
   try {
     return transaction.run(work)
   } finally {
-    transaction.made.length = 0
+    transaction.created.length = 0
     transaction.rollBack()
   }
 }

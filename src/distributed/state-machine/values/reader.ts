@@ -15,7 +15,7 @@ const malformed = (label: string): StackError =>
 
 /** @throws StackError `ERR_PROTOCOL` */
 export function decodeValue(bytes: Uint8Array, offset = 0): unknown {
-  return new CborReader(bytes, offset).whole()
+  return new CborReader(bytes, offset).finalValue()
 }
 
 export class CborReader {
@@ -75,7 +75,7 @@ export class CborReader {
   }
 
   /** Reads a value that nothing follows. */
-  whole(): unknown {
+  finalValue(): unknown {
     const value = this.value()
     if (!this.isAtEnd) throw malformed('more follows the value')
     return value

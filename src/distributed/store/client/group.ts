@@ -61,12 +61,16 @@ export class Group {
   }
 
   /** Connects to the group of a store. @throws RpcError if nothing answers at `endpoint` */
-  static async at(host: SocketHost, endpoint: MemberAddress, options: GroupOptions = {}): Promise<Group> {
-    return Group.over(host, await LeaderLink.connect(host, [endpoint], { staysWithFirst: true }), options)
+  static async connect(
+    host: SocketHost,
+    endpoint: MemberAddress,
+    options: GroupOptions = {},
+  ): Promise<Group> {
+    return Group.fromLink(host, await LeaderLink.connect(host, [endpoint], { staysWithFirst: true }), options)
   }
 
   /** @param link - owned from now on; made with `staysWithFirst` */
-  static over(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
+  static fromLink(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
     let [repliedAt, mayHaveRun] = [clock.now(), false]
     const call: LeaderCaller['call'] = async (waitsFor, action) => {
@@ -100,7 +104,7 @@ export class Group {
    * is alone, or finds no leader.
    */
   members(): Promise<MembersReply> {
-    return this.ask(this.waitFor('the list of members'))
+    return this.queryMembers(this.waitFor('the list of members'))
   }
 
   /** Like {@link members}, but waits for a leader. */
@@ -115,7 +119,9 @@ export class Group {
       const refusal = await this.retry(wait, api => effects.record(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
       const hasBootstrapped =
-        refusal === ALREADY_BOOTSTRAPPED && effects.mayHaveRun && (await this.ask(wait)).members.length === 1
+        refusal === ALREADY_BOOTSTRAPPED &&
+        effects.mayHaveRun &&
+        (await this.queryMembers(wait)).members.length === 1
       if (refusal !== '' && !hasBootstrapped) throw this.refusal(refusal)
       this.options.log?.('founded')
       await this.pollUntil(wait, ({ stage }) =>
@@ -196,14 +202,14 @@ export class Group {
   }
 
   /** @throws StoreRefusal if the member does not take over, perhaps because it is down */
-  async lead(member: MemberName): Promise<void> {
+  async transferLeadership(member: MemberName): Promise<void> {
     const wait = this.waitFor(`${formatMemberName(member)} to lead`)
     await EffectTracker.track(async effects => {
       const id = await this.identify(wait, member)
       for (let requests = 0; requests < REQUESTS_MAX; requests++) {
         await this.changeMember(wait, effects, MemberAction.TRANSFER_LEADERSHIP, id)
         for (let polls = 0; polls < POLLS_MAX; polls++) {
-          if ((await this.ask(wait)).members.some(one => one.id === id && one.leads)) return
+          if ((await this.queryMembers(wait)).members.some(one => one.id === id && one.leads)) return
           await this.pause(wait, this.refusal('member-late'))
         }
       }
@@ -278,7 +284,7 @@ export class Group {
     if (refusal !== '') throw this.refusal(refusal)
   }
 
-  private async ask(wait: GroupWait): Promise<MembersReply> {
+  private async queryMembers(wait: GroupWait): Promise<MembersReply> {
     for (let polls = 0; ; polls++) {
       const reported = await this.retry(wait, api => api.members())
       if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
@@ -298,7 +304,7 @@ export class Group {
     findBlocker: (reported: MembersReply) => Blocker | null,
   ): Promise<MembersReply> {
     for (;;) {
-      const reported = await this.ask(wait)
+      const reported = await this.queryMembers(wait)
       const blocker = findBlocker(reported)
       if (blocker === null) return reported
       await this.pause(wait, blocker)
@@ -374,7 +380,7 @@ export async function foundGroup(
   options: GroupOptions = {},
 ): Promise<void> {
   const [first, ...others] = endpoints
-  const group = await Group.at(host, first, options)
+  const group = await Group.connect(host, first, options)
   try {
     await group.bootstrap()
     for (const endpoint of others) await group.add(endpoint)

@@ -253,7 +253,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private recordLatency(connection: MemberConnection<Api>, waitsFor: WaitsFor, elapsedMs: number): void {
     connection.roundTripMs = Math.min(connection.roundTripMs, elapsedMs)
     const isLate = waitsFor === 'answer' && elapsedMs > LATE_MS + 2 * connection.roundTripMs
-    if (isLate && !this.refreshTimer.armed) void connection.ask()
+    if (isLate && !this.refreshTimer.armed) void connection.poll()
   }
 
   private get replyTimeoutMs(): number {
@@ -276,9 +276,9 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   private refresh(): void {
-    if (this.isConfirmed) void this.current.ask()
+    if (this.isConfirmed) void this.current.poll()
     else void this.find()
-    if (this.current.relay !== null) void this.connectionTo(this.endpoint).ask()
+    if (this.current.relay !== null) void this.connectionTo(this.endpoint).poll()
     this.isConfirmed = false
     this.armRefresh()
   }
@@ -296,8 +296,8 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   find(): Promise<boolean> {
     this.finding ??= new Promise<boolean>(resolve => {
       this.onFound = resolve
-      for (const connection of this.connections.values()) void connection.ask()
-      if (this.current.relay !== null) void this.current.ask()
+      for (const connection of this.connections.values()) void connection.poll()
+      if (this.current.relay !== null) void this.current.poll()
       void delay(this.host.runtime, REQUERY_MS).then(() => resolve(false))
     }).finally(() => {
       this.finding = null

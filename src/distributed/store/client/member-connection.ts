@@ -60,7 +60,7 @@ interface Connection<Api> {
   readonly api: Api
   readonly openedAt: Instant
   /** The answer that passed the last check. */
-  greeting: MembersReply | null
+  membersReply: MembersReply | null
 }
 
 export class MemberConnection<Api extends GroupApi = StoreV1Client> {
@@ -159,9 +159,9 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     const { apiOf } = this.owner.program
     const settings = { address, port, relayedTo, persistent: false, serverRule: RAFT_RULE, ...options }
     const client = checkedClient(this.host, settings, async server => {
-      if (this.owner.usedClusters.length > 0) opened.greeting = await this.check(apiOf(server))
+      if (this.owner.usedClusters.length > 0) opened.membersReply = await this.check(apiOf(server))
     })
-    const opened: Connection<Api> = { client, api: apiOf(client), openedAt: this.now, greeting: null }
+    const opened: Connection<Api> = { client, api: apiOf(client), openedAt: this.now, membersReply: null }
     if (this.isClosed) client.close()
     return (this.connection = opened)
   }
@@ -214,7 +214,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
   }
 
   /** Asks for the members, unless a query is pending. The owner gets the result. */
-  async ask(): Promise<void> {
+  async poll(): Promise<void> {
     const { backOffMs: restMs, now: sentAt } = this
     if (this.queried !== null || this.isClosed || this.now < after(this.refusedAt, milliseconds(restMs)))
       return
@@ -227,7 +227,7 @@ export class MemberConnection<Api extends GroupApi = StoreV1Client> {
     try {
       // The check of a new connection is itself a query.
       if (connection !== before) await connection.client.ready()
-      const reply = (connection !== before && connection.greeting) || (await this.query(connection.api))
+      const reply = (connection !== before && connection.membersReply) || (await this.query(connection.api))
       const elapsedMs = (this.now - sentAt) / 1_000
       if (elapsedMs > REDIAL_MS) this.recordSlowReply(elapsedMs)
       this.onReply(connection, reply)

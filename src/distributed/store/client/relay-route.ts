@@ -58,7 +58,7 @@ export class Detour<Api extends GroupApi> {
       })
     } else if (!isSameRelay) return
     this.triedAt = now
-    void this.candidate!.ask()
+    void this.candidate!.poll()
   }
 
   /** Ends the search. @param found - the line on which the leader has answered; it is the owner's from now on */

@@ -239,7 +239,7 @@ async function checkGivenAddresses({ runtime }: SocketHost, link: LeaderLink): P
     (isOwn(given[0]!) && isMajorityOwn())
   const deadline = after(runtime.clock.now(), milliseconds(Math.max(AGREE_MS, 6 * link.roundTripMs)))
   while (!isSettled() && runtime.clock.now() < deadline) {
-    for (const connection of given) if (!isOwn(connection)) void connection.ask()
+    for (const connection of given) if (!isOwn(connection)) void connection.poll()
     await delay(runtime, RETRY_MS)
   }
   const other = given.find(connection => connection.foreign !== null)

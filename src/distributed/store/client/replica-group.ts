@@ -131,7 +131,7 @@ export class ReplicaGroup {
   /** Makes a member the leader. @param member - its ID, name or address */
   async transferTo(member: bigint | string, options: StoreCallOptions = {}): Promise<void> {
     checkName(member)
-    await this.run('transferTo()', options, true, group => group.lead(member))
+    await this.run('transferTo()', options, true, group => group.transferLeadership(member))
   }
 
   /** Disconnects. The group goes on running. */
@@ -164,7 +164,7 @@ export class ReplicaGroup {
       stopIfAborted(options)
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the connection to the group is closed')
     }
-    const group = Group.over(this.host, this.link, { beforeCall, wording: this.kind.wording })
+    const group = Group.fromLink(this.host, this.link, { beforeCall, wording: this.kind.wording })
     return abortable(options.signal, changes, () => action(group))
   }
 }

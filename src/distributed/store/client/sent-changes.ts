@@ -42,11 +42,11 @@ interface SentBatch {
   readonly cluster: bigint
   readonly session: bigint
   readonly first: number
-  readonly end: Instant
+  readonly deadline: Instant
   /** The link's `moves` before the call. */
   readonly moves: number
   /** Whether the changes were refused in another session before. */
-  readonly isSecond: boolean
+  readonly isRetry: boolean
 }
 
 const withRequestId = (
@@ -133,12 +133,19 @@ export class SentChanges {
   }
 
   /** Gives `count` changes their numbers. */
-  private assignNumbers(lease: RenewedLease, count: number, isSecond: boolean): SentBatch {
+  private assignNumbers(lease: RenewedLease, count: number, isRetry: boolean): SentBatch {
     const first = this.next
     this.next += count
     this.open.add(first)
     const { cluster, moves } = this.link
-    return { cluster, session: lease.grant.lease, first, end: this.newDeadline, moves, isSecond }
+    return {
+      cluster,
+      session: lease.grant.lease,
+      first,
+      deadline: this.newDeadline,
+      moves,
+      isRetry,
+    }
   }
 
   /** Sends the change at this place of a call by itself. @param failure - see {@link resume} */
@@ -150,7 +157,15 @@ export class SentChanges {
       const sent = this.send(withRequestId(change, sending, at, this.oldest), change)
       return isUnsure ? sent.then(reply => this.requireConclusive(reply, sending)) : sent
     }
-    return this.resume(send, sending.end, mayRepeatChange, failure, sending.moves, 'change', sending.cluster)
+    return this.resume(
+      send,
+      sending.deadline,
+      mayRepeatChange,
+      failure,
+      sending.moves,
+      'change',
+      sending.cluster,
+    )
   }
 
   /** @throws StoreRefusal if the reply to a repeated change does not show what became of the earlier attempts */
@@ -171,7 +186,7 @@ export class SentChanges {
 
   private async inNewSession(change: Change, sending: SentBatch): Promise<TxnReply> {
     this.endSession(sending)
-    if (sending.isSecond || this.isClosed) throw new StoreRefusal(SESSION_LOST, false)
+    if (sending.isRetry || this.isClosed) throw new StoreRefusal(SESSION_LOST, false)
     return this.sendOne(change, true)
   }
 

@@ -86,7 +86,7 @@ export class Coordinator {
       writers,
       readers,
       votes,
-      isAskedFor: isQueryable,
+      isQueryable,
       stage: 'new' as Plan['stage'],
     }
     try {
@@ -137,7 +137,7 @@ export class Coordinator {
         await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
       throw error
     }
-    const isRecorded = plan.isAskedFor && (writers.length > 0 || !isReadOnly(own.txn))
+    const isRecorded = plan.isQueryable && (writers.length > 0 || !isReadOnly(own.txn))
     const commit = { id, change: own, participants: isRecorded ? [...stores, coordinator] : stores, atMs }
     // Refuse if another member has led meanwhile: not knowing this transaction, it may have reported it as aborted.
     refuseIf(store.leadership !== leadership, 'not-leader')
@@ -210,7 +210,7 @@ export class Coordinator {
     if (this.sending.has(name)) return
     this.sending.add(name)
     try {
-      const left = this.waitsFor(commit)
+      const left = this.unconfirmedBy(commit)
       const outcome = await Promise.all(left.map(storeAddress => this.sendOutcome(storeAddress, id, true)))
       const still = left.filter((_, at) => !outcome[at])
       this.unconfirmed.set(name, still)
@@ -241,7 +241,7 @@ export class Coordinator {
   }
 
   /** The participants that have not received a commit. */
-  waitsFor({ id, participants }: Commit): readonly StorePlace[] {
+  unconfirmedBy({ id, participants }: Commit): readonly StorePlace[] {
     const { cluster } = this.options.store()
     return (
       this.unconfirmed.get(txnName(id)) ??
@@ -308,6 +308,6 @@ interface Plan {
   /** Names of the marks of the votes so far. */
   readonly votes: string[]
   /** Whether the client may ask for the outcome. */
-  readonly isAskedFor: boolean
+  readonly isQueryable: boolean
   stage: 'new' | 'voting' | 'proposed'
 }

@@ -55,18 +55,18 @@ export interface E3pcSite {
   /** Number of sites needed for a decision; any two such groups overlap. */
   readonly quorum: number
   /** This site's vote: whether its part can be done. */
-  readonly isWilling: boolean
+  readonly votesYes: boolean
   readonly kept: E3pcRecord
   readonly task: Task | null
 }
 
 type Result = SiteStep<E3pcSite, E3pcMessage>
 
-export const startSite = (self: number, count: number, isWilling: boolean): E3pcSite => ({
+export const startSite = (self: number, count: number, votesYes: boolean): E3pcSite => ({
   self,
   count,
   quorum: Math.floor(count / 2) + 1,
-  isWilling,
+  votesYes,
   task: null,
   kept: { phase: 'idle', elected: 0, attempt: -1 },
 })
@@ -74,9 +74,9 @@ export const startSite = (self: number, count: number, isWilling: boolean): E3pc
 export const isDecided = ({ kept: { phase } }: E3pcSite): boolean =>
   phase === 'committed' || phase === 'aborted'
 
-const stay = (site: E3pcSite, sendAfterKept: readonly Envelope<E3pcMessage>[] = []): Result => ({
+const stay = (site: E3pcSite, sendAfterSync: readonly Envelope<E3pcMessage>[] = []): Result => ({
   site,
-  sendAfterKept,
+  sendAfterSync,
 })
 const reply = (site: E3pcSite, to: number, message: E3pcMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
@@ -89,7 +89,7 @@ const withRecord = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
 
 /** Starts the protocol at site 0. */
 export function begin(site: E3pcSite): Result {
-  if (!site.isWilling) return decide(site, 'aborted')
+  if (!site.votesYes) return decide(site, 'aborted')
   const task = { wants: 'votes' as const, answered: setOf(site.self) }
   return stay({ ...withRecord(site, { phase: 'waiting' }), task }, broadcast(site, { kind: 'vote?' }))
 }
@@ -121,7 +121,7 @@ export function receive(site: E3pcSite, { from, message }: Envelope<E3pcMessage>
   switch (message.kind) {
     case 'vote?':
       if (stored.phase !== 'idle') return stay(site)
-      if (site.isWilling) return reply(withRecord(site, { phase: 'waiting' }), from, { kind: 'yes' })
+      if (site.votesYes) return reply(withRecord(site, { phase: 'waiting' }), from, { kind: 'yes' })
       return reply(withRecord(site, { phase: 'aborted' }), from, { kind: 'no' })
     case 'no':
       return site.task?.wants === 'votes' ? decide(site, 'aborted') : stay(site)

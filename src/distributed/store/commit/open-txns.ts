@@ -66,11 +66,11 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
     ...joint.prepared.map(inDoubt),
     ...joint.decided.filter(decided => decided.byHand !== null).map(manuallyResolved),
     ...joint.committed.map(commit =>
-      describeOpen(commit.id, commit.atMs, true, coordinator.waitsFor(commit)),
+      describeOpen(commit.id, commit.atMs, true, coordinator.unconfirmedBy(commit)),
     ),
     ...joint.sites
       .filter(({ phase }) => phase === 'committed' || phase === 'aborted')
-      .map(site => describeOpen(site.id, site.atMs, site.phase === 'committed', sites.waitsFor(site))),
+      .map(site => describeOpen(site.id, site.atMs, site.phase === 'committed', sites.uninformedSites(site))),
   ].slice(0, LISTED_TXNS)
 }
 

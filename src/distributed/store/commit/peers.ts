@@ -61,7 +61,7 @@ export class CommitPeers {
   }
 
   /** @throws StoreRefusal `no-link` if the address is one of the kernel's; any other error if no member answers */
-  async at(storeAddress: StorePlace): Promise<StorePeer> {
+  async peerAt(storeAddress: StorePlace): Promise<StorePeer> {
     this.learn([storeAddress])
     try {
       return await this.peerOf(storeAddress.cluster)

@@ -27,7 +27,7 @@ export interface SiteMachine {
 
 /** A protocol by which stores decide among themselves. */
 export interface SiteProtocol {
-  start(self: number, count: number, isWilling: boolean): SiteMachine
+  start(self: number, count: number, votesYes: boolean): SiteMachine
   /** Continues from the state that a store kept. */
   restart(site: SiteState): SiteMachine
   /** The message with which a site announces the decision. */
@@ -38,7 +38,7 @@ export interface SiteRules<S, M> {
   begin(site: S): SiteStep<S, M>
   receive(site: S, envelope: Envelope<M>): SiteStep<S, M>
   resume(site: S, reached: SiteSet): SiteStep<S, M>
-  kept(site: S): SiteRecord
+  stored(site: S): SiteRecord
   write(message: M): SiteBody
   /** @returns null for a message that is invalid in this protocol */
   read(body: SiteBody): M | null
@@ -54,7 +54,7 @@ export class RuleDrivenSite<S extends { readonly self: number }, M> implements S
   }
 
   get kept(): SiteRecord {
-    return this.rules.kept(this.site)
+    return this.rules.stored(this.site)
   }
 
   begin(): readonly Outgoing[] {
@@ -72,9 +72,9 @@ export class RuleDrivenSite<S extends { readonly self: number }, M> implements S
     return this.applyStep(this.rules.resume(this.site, reached))
   }
 
-  private applyStep({ site, sendAfterKept }: SiteStep<S, M>): readonly Outgoing[] {
+  private applyStep({ site, sendAfterSync }: SiteStep<S, M>): readonly Outgoing[] {
     this.site = site
-    return sendAfterKept.map(({ to, message }) => ({ to, body: this.rules.write(message) }))
+    return sendAfterSync.map(({ to, message }) => ({ to, body: this.rules.write(message) }))
   }
 }
 
@@ -84,7 +84,7 @@ const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
   begin: e3pc.begin,
   receive: e3pc.receive,
   resume: e3pc.elect,
-  kept: ({ kept: stored }) => stored,
+  stored: ({ kept: stored }) => stored,
   write: message => {
     if (message.kind !== 'late') return { ...NOTHING, ...message }
     return { ...NOTHING, kind: message.kind, round: message.elected }
@@ -117,7 +117,7 @@ const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
 const isPhase = (text: string): text is e3pc.E3pcPhase => e3pc.PHASES.includes(text as e3pc.E3pcPhase)
 
 export const E3PC: SiteProtocol = {
-  start: (self, count, isWilling) => new RuleDrivenSite(E3PC_RULES, e3pc.startSite(self, count, isWilling)),
+  start: (self, count, votesYes) => new RuleDrivenSite(E3PC_RULES, e3pc.startSite(self, count, votesYes)),
   restart: ({ self, sites, phase, elected, attempt }) => {
     const stored = { phase: phase as e3pc.E3pcPhase, elected, attempt }
     return new RuleDrivenSite(

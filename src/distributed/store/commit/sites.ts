@@ -8,9 +8,9 @@ export interface Envelope<M> {
 
 /** A protocol core's response to an event. */
 export interface SiteStep<S, M> {
-  /** The site's new state. Its `kept` must be durable before `sendAfterKept` is sent; the rest is volatile. */
+  /** The site's new state. Its `kept` must be durable before `sendAfterSync` is sent; the rest is volatile. */
   readonly site: S
-  readonly sendAfterKept: readonly Envelope<M>[]
+  readonly sendAfterSync: readonly Envelope<M>[]
 }
 
 /** A set of sites, as a bitmask. */

@@ -52,7 +52,7 @@ type SiteInfo = Pick<SiteState, 'id' | 'protocol' | 'sites' | 'self' | 'atMs'>
 const UNDECIDED = 'undecided' satisfies RefusalReason
 
 interface LiveSite {
-  readonly about: SiteInfo
+  readonly info: SiteInfo
   machine: SiteMachine
   /** The change for each site. Only the site that began the transaction has them. */
   readonly changes: readonly Change[]
@@ -64,7 +64,7 @@ interface LiveSite {
   /** Longest time that another site took to answer, in ms. */
   slowestMs: number
   /** Time before which an answer to this site's last message may still be on its way. */
-  expectsUntil: Instant
+  replyDeadline: Instant
   /** Number of votes and requests for votes that are being sent, which may take a new connection. */
   voting: number
   /** Sites that have restarted in three-phase commit. They count as dead, although their stores answer. */
@@ -158,14 +158,14 @@ export class StoreSites {
     const store = this.options.store()
     const now = this.options.clock.now()
     const live: LiveSite = {
-      about: info,
+      info,
       machine,
       changes,
       last: Promise.resolve(),
       receivedAt: now,
       loadedAt: [store, store.leadership],
       slowestMs: 0,
-      expectsUntil: now,
+      replyDeadline: now,
       voting: 0,
       restarted: 0,
       uninformed: new Set(otherSites),
@@ -263,7 +263,7 @@ export class StoreSites {
     cause: string | null,
     change: Change | null,
   ): Promise<void> {
-    const { about } = live
+    const { info } = live
     if (!this.isCurrent(live)) throw new StoreRefusal('not-leader')
     const before = live.machine.kept
     const isNew = before.phase === 'idle'
@@ -271,21 +271,21 @@ export class StoreSites {
     try {
       if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
         // Repeat the step, this time voting no.
-        live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
+        live.machine = this.protocol(info.protocol).start(info.self, info.sites.length, false)
         outgoing = action(live.machine)
       }
       if (!isNew && !isSameRecord(before, live.machine.kept)) await this.persist(live, null)
       if (isNew && isFinished(live)) await this.refuse(live)
     } catch (error) {
       // Drop the in-memory site. It will resume from its state in the log.
-      if (this.live.get(txnName(about.id)) === live) this.live.delete(txnName(about.id))
+      if (this.live.get(txnName(info.id)) === live) this.live.delete(txnName(info.id))
       throw error
     }
     const watcher = this.options.marks?.watcher
     if (watcher != null && !isDecided(before)) {
       const { phase } = live.machine.kept
-      const decision = isFinished(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
-      for (const mark of stepMarks(about, outgoing, decision, cause)) watcher.mark(mark)
+      const decision = isFinished(live) ? this.protocol(info.protocol).decision(phase === 'committed') : null
+      for (const mark of stepMarks(info, outgoing, decision, cause)) watcher.mark(mark)
     }
     if (isFinished(live) && !isNew) return this.end(live)
     for (const one of outgoing) void this.sendStep(live, one, isNew)
@@ -296,7 +296,7 @@ export class StoreSites {
     const change = body.kind.endsWith('?') ? (live.changes[to] ?? null) : null
     // A request for a vote has no attempt yet, so that field carries how slow the other sites are.
     const sent = change === null ? body : { ...body, attempt: Math.round(live.slowestMs) }
-    await this.measureReply(live, this.send(live.about, to, sent, change))
+    await this.measureReply(live, this.send(live.info, to, sent, change))
     if (isOfVote) live.voting--
   }
 
@@ -306,7 +306,7 @@ export class StoreSites {
     const startedAt = clock.now()
     if (!(await reply)) return false
     live.slowestMs = Math.max(live.slowestMs, (clock.now() - startedAt) / 1_000)
-    live.expectsUntil = after(clock.now(), milliseconds(SLOWEST_FACTOR * live.slowestMs))
+    live.replyDeadline = after(clock.now(), milliseconds(SLOWEST_FACTOR * live.slowestMs))
     return true
   }
 
@@ -314,7 +314,7 @@ export class StoreSites {
   private async vote(live: LiveSite, change: Change | null): Promise<boolean> {
     if (change === null) return false
     try {
-      await this.persist(live, this.buildPrepare(live.about, change))
+      await this.persist(live, this.buildPrepare(live.info, change))
       return true
     } catch (error) {
       // A yes that may be in the log must not be followed by a no.
@@ -325,15 +325,15 @@ export class StoreSites {
   }
 
   /** Aborts after a no vote. The other sites are not notified: none can commit without this site's yes vote. */
-  private async refuse({ about: { id }, onDecided }: LiveSite): Promise<void> {
+  private async refuse({ info: { id }, onDecided }: LiveSite): Promise<void> {
     const store = this.options.store()
     await store.joint.decide({ id, participant: store.cluster, isCommitted: false, byHand: false })
     this.live.delete(txnName(id))
     for (const wake of onDecided) wake()
   }
 
-  private persist({ about, machine }: LiveSite, prepare: Prepare | null): Promise<void> {
-    return this.options.store().joint.saveSite({ ...about, ...machine.kept, prepare })
+  private persist({ info, machine }: LiveSite, prepare: Prepare | null): Promise<void> {
+    return this.options.store().joint.saveSite({ ...info, ...machine.kept, prepare })
   }
 
   private buildPrepare({ id, sites, atMs }: SiteInfo, change: Change): Prepare {
@@ -369,20 +369,20 @@ export class StoreSites {
   }
 
   private async sendOutcome(live: LiveSite): Promise<void> {
-    const { about, machine, uninformed } = live
+    const { info, machine, uninformed } = live
     if (live.isAnnouncing) return
     live.isAnnouncing = true
-    const body = this.protocol(about.protocol).decision(machine.kept.phase === 'committed')
+    const body = this.protocol(info.protocol).decision(machine.kept.phase === 'committed')
     await Promise.all(
       [...uninformed].map(async to => {
-        if (await this.send(about, to, body)) uninformed.delete(to)
+        if (await this.send(info, to, body)) uninformed.delete(to)
       }),
     )
     live.isAnnouncing = false
-    if (uninformed.size > 0 || this.live.get(txnName(about.id)) !== live) return
+    if (uninformed.size > 0 || this.live.get(txnName(info.id)) !== live) return
     try {
-      await this.options.store().joint.forget(about.id)
-      this.live.delete(txnName(about.id))
+      await this.options.store().joint.forget(info.id)
+      this.live.delete(txnName(info.id))
     } catch {
       // The store is being reopened: the decision is sent again later.
     }
@@ -400,28 +400,28 @@ export class StoreSites {
       else if (this.isStalled(live) && random.below(2) === 0) void this.resume(live).catch(() => {})
   }
 
-  private isStalled({ receivedAt, expectsUntil, voting }: LiveSite): boolean {
+  private isStalled({ receivedAt, replyDeadline, voting }: LiveSite): boolean {
     const now = this.options.clock.now()
-    return voting === 0 && now >= expectsUntil && now >= after(receivedAt, milliseconds(IDLE_TIMEOUT_MS))
+    return voting === 0 && now >= replyDeadline && now >= after(receivedAt, milliseconds(IDLE_TIMEOUT_MS))
   }
 
   private async resume(live: LiveSite): Promise<void> {
-    const isRelying = live.about.protocol === CommitProtocol.THREE_PHASE
+    const isRelying = live.info.protocol === CommitProtocol.THREE_PHASE
     const reached = isRelying ? await this.reachableSites(live) : 0
     const { clock, marks } = this.options
     const watcher = isFinished(live) ? null : marks?.watcher
-    watcher?.mark(timeoutMark(live.about, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
-    await this.step(live, machine => machine.resume(reached), watcher ? timeoutStep(live.about.self) : null)
+    watcher?.mark(timeoutMark(live.info, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
+    await this.step(live, machine => machine.resume(reached), watcher ? timeoutStep(live.info.self) : null)
   }
 
   /** The sites that do not know the decision of a transaction that has ended here. */
-  waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
+  uninformedSites({ id, sites }: SiteState): readonly StorePlace[] {
     const unreported = this.live.get(txnName(id))?.uninformed
     return sites.filter((_, at) => unreported?.has(at))
   }
 
   private async reachableSites(live: LiveSite): Promise<SiteSet> {
-    const { sites, self } = live.about
+    const { sites, self } = live.info
     const probeMs = Math.max(PROBE_MS, SLOWEST_FACTOR * live.slowestMs)
     const replies = await Promise.all(
       sites.map(

@@ -9,6 +9,6 @@ export interface QuorumDevice {
    * Sends a request to the device. Idempotent.
    * @throws StackError if the device does not answer. Count no vote then, though the device may have cast one
    */
-  ask(ask: Ask): Promise<Answer>
+  request(ask: Ask): Promise<Answer>
   close(): Promise<void>
 }

@@ -45,7 +45,7 @@ export class DeviceFolder implements QuorumDevice {
    * @throws StackError `ERR_NOT_FOUND` if the folder is missing; `ERR_BAD_CONFIG` if it belongs to another cluster;
    * `ERR_BUSY` if other writers keep winning
    */
-  async ask(request: Ask): Promise<Answer> {
+  async request(request: Ask): Promise<Answer> {
     for (let i = 0; i < TRIES_MAX; i++) {
       const found = await this.find()
       if (found === null) continue

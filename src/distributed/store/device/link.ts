@@ -37,13 +37,13 @@ export class DeviceLink {
     this.electionMs = electionMs
   }
 
-  async ask(
+  async request(
     { cluster, place: endpoint, number }: QuorumDeviceAddress,
     question: Question,
   ): Promise<Answer | null> {
     try {
       const device = await this.deviceAt(endpoint, number)
-      const reply = await device.ask({ cluster, number, seen: this.seenRevision, question })
+      const reply = await device.request({ cluster, number, seen: this.seenRevision, question })
       this.seenRevision = Math.max(this.seenRevision, reply.revision)
       this.reportProblem(
         reply.verdict === Verdict.EMPTY ? 'it is new, or has forgotten what it knew' : null,
@@ -71,10 +71,10 @@ export class DeviceLink {
   }
 
   /** Probes a prospective device without changing its state. @throws StackError if it cannot serve as a device */
-  async try(endpoint: string, cluster: bigint): Promise<void> {
+  async probe(endpoint: string, cluster: bigint): Promise<void> {
     const device = await this.open(endpoint)
     try {
-      await device.ask({ cluster, number: 0, seen: 0, question: { kind: QuestionKind.LOOK } })
+      await device.request({ cluster, number: 0, seen: 0, question: { kind: QuestionKind.LOOK } })
     } finally {
       await device.close()
     }
@@ -83,7 +83,7 @@ export class DeviceLink {
   private async open(endpoint: string): Promise<QuorumDevice> {
     if (endpoint.startsWith('/')) return new DeviceFolder(this.disk, endpoint, this.host.runtime.identity)
     const [address = endpoint, port = WITNESS_PORT] = splitHostPort(endpoint)
-    return RemoteWitness.at(this.host, address, Number(port), this.electionMs)
+    return RemoteWitness.connect(this.host, address, Number(port), this.electionMs)
   }
 
   /** Logs each change of the device's health once, so that a failure is known before the device is needed. */

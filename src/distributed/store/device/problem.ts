@@ -15,7 +15,7 @@ export async function probeDevice(
   cluster: bigint,
 ): Promise<DeviceProblem | null> {
   try {
-    await link.try(endpoint, cluster)
+    await link.probe(endpoint, cluster)
     return null
   } catch (error) {
     // The witness logs the reason on its own node.

@@ -21,7 +21,12 @@ export class RemoteWitness implements QuorumDevice {
   }
 
   /** Connects on the first request, and reconnects as needed. */
-  static async at(host: SocketHost, address: string, port: number, electionMs = 0): Promise<RemoteWitness> {
+  static async connect(
+    host: SocketHost,
+    address: string,
+    port: number,
+    electionMs = 0,
+  ): Promise<RemoteWitness> {
     const timeoutMs = Math.max(TIMEOUT_MS, electionMs / 2)
     const options = {
       transport: 'tcp',
@@ -32,7 +37,7 @@ export class RemoteWitness implements QuorumDevice {
     return new RemoteWitness(await RpcClient.connect(host, { address, port, ...options }), timeoutMs)
   }
 
-  ask(request: Ask): Promise<Answer> {
+  request(request: Ask): Promise<Answer> {
     return this.api.ask(request, this.rpc.counters.connections === 0 ? {} : { timeoutMs: this.timeoutMs })
   }
 

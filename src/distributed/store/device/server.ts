@@ -66,7 +66,7 @@ export class Witness {
       device = new DeviceFolder(this.disk, folder, this.random)
       this.clusters.set(cluster, device)
     }
-    return device.ask(ask)
+    return device.request(ask)
   }
 
   /** @throws StackError if the directory is not writable */

@@ -25,7 +25,7 @@ export class Batch {
   sequence: number
   crc: number
   /** Checksum of the record that precedes this batch. */
-  previous: number
+  previousCrc: number
   stateBefore: LogState
   /** Resolves when the batch is durable; null while no caller waits for it. */
   done: Promise<void> | null = null
@@ -38,7 +38,7 @@ export class Batch {
   constructor(salt: number, last: ChainEnd, before: LogState) {
     this.salt = salt
     this.sequence = last.sequence
-    this.crc = this.previous = last.crc
+    this.crc = this.previousCrc = last.crc
     this.stateBefore = before
     this.wait()
   }
@@ -53,7 +53,7 @@ export class Batch {
   resetAfter(last: Batch, before: LogState): void {
     this.size = this.count = this.locations.length = 0
     this.sequence = last.sequence
-    this.crc = this.previous = last.crc
+    this.crc = this.previousCrc = last.crc
     this.stateBefore = before
     this.done = null
     this.wait()

@@ -105,7 +105,7 @@ export class Journal {
     this.segments = new Segments(disk, folder, options.segmentBytes ?? SEGMENT_BYTES)
     this.marker = new Marker({ ...options, mark: () => this.mark() })
     this.missing = found.mark?.isLost === true ? found.mark : found.index.lost
-    this.wasTruncated = found.mark?.isCut === true
+    this.wasTruncated = found.mark?.isTruncated === true
     this.latestSnapshot = found.snapshot
     this.durable = this.lastIndex
     this.batch = new Batch(this.salt, found.last, this.state())
@@ -347,12 +347,12 @@ export class Journal {
   }
 
   /** @param batch - the first batch for the new segment */
-  private nextSegment({ stateBefore: before, previous, sequence, count }: Batch): Promise<void> {
+  private nextSegment({ stateBefore: before, previousCrc, sequence, count }: Batch): Promise<void> {
     const { owner } = this.options
     const segment = this.segments.current + 1
     const first = sequence - count + 1
     return this.segments.next(
-      writeHeader({ ...before, salt: this.salt, owner, segment, sequence: first, previous }),
+      writeHeader({ ...before, salt: this.salt, owner, segment, sequence: first, previous: previousCrc }),
     )
   }
 
@@ -365,7 +365,7 @@ export class Journal {
       term: lost?.term ?? term,
       vote,
       isLost: lost !== null,
-      isCut: this.wasTruncated,
+      isTruncated: this.wasTruncated,
       salt,
       owner: this.options.owner,
       segment: this.segments.current,

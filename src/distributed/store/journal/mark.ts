@@ -18,7 +18,7 @@ export interface JournalMark extends FileHeader {
   /** The log lacks some of the entries up to `index`: its disk has lost them. */
   readonly isLost: boolean
   /** Recovery discarded the log's last flush, which may have been durable. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
 }
 
 const BODY_BYTES = 16
@@ -31,7 +31,7 @@ export function writeMark(mark: JournalMark): Uint8Array {
   bytes.set(header)
   const body = header.length + RECORD_HEADER_BYTES
   putU64(bytes, body, mark.at)
-  putU64(bytes, body + 8, (mark.isLost ? LOST : 0) | (mark.isCut ? CUT : 0))
+  putU64(bytes, body + 8, (mark.isLost ? LOST : 0) | (mark.isTruncated ? CUT : 0))
   sealRecord(bytes, header.length, BODY_BYTES, KIND_MARK, 0, mark.sequence, mark.previous, mark.salt)
   return bytes
 }
@@ -48,8 +48,8 @@ export function parseMark(bytes: Uint8Array): JournalMark | null {
   const record = found && readRecord(bytes, found.next, found.header.salt)
   if (found === null || record?.kind !== KIND_MARK) return null
   const lostIndex = u64(bytes, record.start + 8)
-  const [isLost, isCut] = [(lostIndex & LOST) !== 0, (lostIndex & CUT) !== 0]
-  return { ...found.header, at: u64(bytes, record.start), isLost, isCut }
+  const [isLost, isTruncated] = [(lostIndex & LOST) !== 0, (lostIndex & CUT) !== 0]
+  return { ...found.header, at: u64(bytes, record.start), isLost, isTruncated }
 }
 
 /** Whether the log was still idle when it was damaged: nothing was written after the mark. */

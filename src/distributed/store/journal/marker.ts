@@ -23,7 +23,7 @@ export interface MarkerOptions {
 }
 
 const isSameMark = (one: JournalMark, other: JournalMark | null): boolean =>
-  one.sequence === other?.sequence && one.isLost === other.isLost && one.isCut === other.isCut
+  one.sequence === other?.sequence && one.isLost === other.isLost && one.isTruncated === other.isTruncated
 
 export class Marker {
   private readonly options: MarkerOptions

@@ -82,35 +82,35 @@ export interface ResetState {
   /** The snapshot that is kept. The new log starts after it. */
   readonly snapshot: SnapshotInfo | null
   /** The end of the damaged log. Null if unknown; `vote` must then record that the member has forgotten its state. */
-  readonly had: LogEnd | null
+  readonly damagedEnd: LogEnd | null
   /**
    * Whether this journal was damaged before it had recovered from earlier damage. If so, it is deleted, and the earlier
    * damaged journal is kept instead.
    */
-  readonly isUseless: boolean
+  readonly isRepeatDamage: boolean
 }
 
 /** Puts a damaged journal aside. The caller holds its lock. */
 export async function beginReset(disk: Disk, folder: string, state: ResetState): Promise<void> {
-  const { snapshot, had, isUseless, ...known } = state
+  const { snapshot, damagedEnd, isRepeatDamage, ...known } = state
   const names = await disk.list(folder)
   for (const name of names)
-    if ((name.endsWith(DAMAGED) && !isUseless) || isTemporaryFile(name))
+    if ((name.endsWith(DAMAGED) && !isRepeatDamage) || isTemporaryFile(name))
       await disk.remove(`${folder}/${name}`)
   const { index, term } = snapshot ?? { index: 0, term: 0 }
   const first = { ...known, index, term, segment: 1, sequence: 1, previous: 0 }
   const header = writeHeader(first)
-  const lost = had === null ? { bytes: new Uint8Array(0), crc: 0 } : lostRecord(had, known.salt)
+  const lost = damagedEnd === null ? { bytes: new Uint8Array(0), crc: 0 } : lostRecord(damagedEnd, known.salt)
   const log = new Uint8Array([...header, ...lost.bytes])
-  const end = had ?? first
+  const end = damagedEnd ?? first
   const mark = {
     ...first,
     index: end.index,
     term: end.term,
-    isLost: had !== null,
-    isCut: false,
+    isLost: damagedEnd !== null,
+    isTruncated: false,
     at: log.length,
-    sequence: had === null ? 1 : 2,
+    sequence: damagedEnd === null ? 1 : 2,
     previous: lost.crc,
   }
   await replaceFile(disk, `${folder}/${MARK_RESET}`, writeMark(mark))

@@ -196,7 +196,7 @@ export class Leases {
     const sentAt = this.time.clock.now()
     const granted = this.store.grant({ ttlMs, savepoint })
     try {
-      return new RenewedLease(this.store, this.time, await limits.answer(granted), sentAt, { name })
+      return new RenewedLease(this.store, this.time, await limits.awaitReply(granted), sentAt, { name })
     } catch (error) {
       // The grant may still arrive.
       void granted.then(grant => this.store.api.release(grant)).catch(() => {})
@@ -211,11 +211,14 @@ export class Leases {
     const { lease } = renewedLease.grant
     const key = entryKey(queue, lease)
     renewedLease.check()
-    const number = await limits.answer(this.store.put(key, this.entryValue, { lease }), renewedLease.signal)
+    const number = await limits.awaitReply(
+      this.store.put(key, this.entryValue, { lease }),
+      renewedLease.signal,
+    )
     const entry = { key: keyOf(key), number }
     for (let awaitedKey: string | null = null; ;)
       try {
-        const { revision, result } = await limits.answer(
+        const { revision, result } = await limits.awaitReply(
           this.queryTurn(entry, renewedLease),
           renewedLease.signal,
         )
@@ -238,7 +241,7 @@ export class Leases {
           skip: 0,
           waitMs,
         })
-        if (!(await limits.answer(changes, renewedLease.signal)).isTold) await limits.pause(RETRY_MS)
+        if (!(await limits.awaitReply(changes, renewedLease.signal)).isTold) await limits.pause(RETRY_MS)
       } catch (error) {
         if (limits.hasEnded || renewedLease.signal.aborted || !this.isUnavailable(error)) throw error
         await limits.pause(RETRY_MS)

@@ -60,7 +60,7 @@ export class WaitLimits {
    * writes. So a call is given up after `waitMs` only if the store is also silent, or the call is long overdue.
    * @param lost - also ends the wait
    */
-  async answer<T>(call: Awaitable<T>, lost?: AbortSignal): Promise<T> {
+  async awaitReply<T>(call: Awaitable<T>, lost?: AbortSignal): Promise<T> {
     const { clock, timers } = this.time
     const { signal, replyTimeoutMs: silenceMs, probe } = this.settings
     const unresponsive = new AbortController()

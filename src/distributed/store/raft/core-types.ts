@@ -62,16 +62,16 @@ export type Ballot = 'yes' | 'has-leader' | 'old-term' | 'old-log' | 'taken'
 /** Gets the steps of a member's elections, to show them. It must not call the core, except to read. */
 export interface ElectionObserver {
   /** @param isGone - a probe found nothing at the leader's address */
-  missesLeader(leader: bigint, silence: Duration, isGone: boolean): void
+  onLeaderTimeout(leader: bigint, silence: Duration, isGone: boolean): void
   onQuorumLost(silence: Duration, isSilent: (member: bigint) => boolean): void
   /** @param isReal - false for a pre-vote */
   onCampaign(isReal: boolean, isTransfer: boolean): void
-  answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void
-  counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void
+  onVoteRequest(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void
+  onVoteReply(voter: bigint, term: number, isReal: boolean, isYes: boolean): void
   onDeviceReply(question: Question, answer: Answer | null): void
-  leads(): void
+  onElected(): void
   /** Called before the role and the term change. @param sender - the member whose message caused this */
-  follows(term: number, leader: bigint | null, sender: bigint | null): void
+  onFollow(term: number, leader: bigint | null, sender: bigint | null): void
   onTransfer(to: bigint): void
 }
 

@@ -117,7 +117,7 @@ export class Raft {
    * can cause them.
    * @internal
    */
-  rivalMessages = 0
+  splitBrainMessages = 0
   private readonly self: RaftState
   private readonly clock: ElectionClock
   private roleState: Follower | Candidate | Leader
@@ -199,7 +199,7 @@ export class Raft {
   /** Whether a member is unresponsive. Always false unless this member is the leader. */
   isSilent(member: bigint, now: Instant): boolean {
     checkId(member)
-    return this.roleState.role === 'leader' && this.roleState.isSilent(member, now)
+    return this.roleState.role === 'leader' && this.roleState.isUnresponsive(member, now)
   }
 
   /** @internal */
@@ -278,7 +278,7 @@ export class Raft {
         if (this.isFromLeader(from, term) && this.mayLead) this.campaign(now, true)
         return
       case RaftKind.RAFT_RECOVERED:
-        if (this.isFromLeader(from, term) && body.forgot === this.self.forgot) this.clearDataLoss(term, from)
+        if (this.isFromLeader(from, term) && body.forgot === this.self.lossId) this.clearDataLoss(term, from)
         return
       default:
         unreachable(body)
@@ -316,7 +316,7 @@ export class Raft {
     if (term < this.term) return false
     if (!this.isFromLeader(from, term)) {
       if (term === this.term && this.leader !== null) {
-        this.rivalMessages++
+        this.splitBrainMessages++
         return false
       }
       this.becomeFollower(term, from, now)
@@ -327,7 +327,7 @@ export class Raft {
   }
 
   private becomeFollower(term: number, leader: bigint | null, now: Instant, sender = leader): void {
-    this.self.observer?.follows(term, leader, sender)
+    this.self.observer?.onFollow(term, leader, sender)
     if (this.roleState.role === 'leader') this.clock.reset(now)
     if (term > this.term) {
       this.self.enterTerm(term)
@@ -349,7 +349,12 @@ export class Raft {
       !this.isInLeaderLease(now) &&
       this.self.isUpToDate(request) &&
       !this.winsTieBreak(from, request)
-    this.self.observer?.answers(from, term, false, isYes ? 'yes' : this.voteRefusal(term - 1, request, now))
+    this.self.observer?.onVoteRequest(
+      from,
+      term,
+      false,
+      isYes ? 'yes' : this.voteRefusal(term - 1, request, now),
+    )
     // A pre-vote promises nothing, so nothing has to be durable.
     const body = { kind: RaftKind.RAFT_PRE_VOTED, preVoted: isYes }
     this.self.outbox.send({ from: this.id, to: from, term: isYes ? term : this.term, body })
@@ -400,7 +405,7 @@ export class Raft {
       term === this.term &&
       (candidate === 0n || candidate === from) &&
       this.self.isUpToDate(request)
-    this.self.observer?.answers(from, term, true, isYes ? 'yes' : this.voteRefusal(term, request, now))
+    this.self.observer?.onVoteRequest(from, term, true, isYes ? 'yes' : this.voteRefusal(term, request, now))
     const body = { kind: RaftKind.RAFT_VOTED, voted: isYes }
     if (!isYes) return this.self.outbox.send({ from: this.id, to: from, term: this.term, body })
     if (candidate === 0n) this.self.enterTerm(term, from)
@@ -420,7 +425,7 @@ export class Raft {
         `member ${from} has voted in term ${term}, which is not durable here: a crash could then lose committed entries`,
         'send messagesAfterFlush only when the log and its vote are durable, and log.durableTerm says so',
       )
-    this.self.observer?.counts(from, term, isReal, isYes)
+    this.self.observer?.onVoteReply(from, term, isReal, isYes)
     part.countVote(from, isYes)
     if (part.hasLost) this.clock.lost(now)
     else this.endCampaign(part, now)
@@ -460,7 +465,7 @@ export class Raft {
   private startPreVote(now: Instant): void {
     const { leader, clock } = this
     if (leader !== null)
-      this.self.observer?.missesLeader(leader, between(clock.leaderContactAt, now), clock.isLeaderDown)
+      this.self.observer?.onLeaderTimeout(leader, between(clock.leaderContactAt, now), clock.isLeaderDown)
     this.clock.onVotesRequested(now)
     if (!this.mayLead) return this.forgetLeader(now)
     // If the last attempt was not rejected but got too few votes, members may be down: allow asking the quorum device.
@@ -503,7 +508,7 @@ export class Raft {
         `log.append() returned ${this.roleState.firstIndex} for entry ${index}`,
         'it returns the index of the new entry at once, and makes the entry durable later',
       )
-    this.self.observer?.leads()
+    this.self.observer?.onElected()
   }
 
   private endLeadership(now: Instant): void {
@@ -538,7 +543,7 @@ export class Raft {
   gone(member: bigint, now: Instant): void {
     checkId(member)
     checkNow(now)
-    if (this.roleState.role === 'follower' && this.leader === member) this.clock.gone(now)
+    if (this.roleState.role === 'follower' && this.leader === member) this.clock.onLeaderDown(now)
   }
 
   /** Call when `log.durableIndex` or `log.durableTerm` has changed. */

@@ -105,7 +105,7 @@ export class ElectionClock {
   /**
    * The leader is gone, so bring the election forward, but not before `leaseUntil`, on which the leader's reads rely.
    */
-  gone(now: Instant): void {
+  onLeaderDown(now: Instant): void {
     const jitter = Math.ceil(this.random.unit() * this.settings.heartbeat * LEADER_DOWN_JITTER)
     this.hasWaited = this.isLeaderDown = true
     this.electionAt = Math.min(this.electionAt, Math.max(now, this.leaseUntil) + jitter) as Instant

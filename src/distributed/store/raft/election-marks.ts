@@ -50,7 +50,7 @@ export class ElectionMarks implements ElectionObserver {
     this.addressOf = addressOf
     this.leaderless = `${core.id} has no leader`
     core.observe(this)
-    if (core.role === 'leader') this.leads()
+    if (core.role === 'leader') this.onElected()
     else if (core.members.all.length > 0)
       this.markRole(
         'member',
@@ -92,7 +92,7 @@ export class ElectionMarks implements ElectionObserver {
     return isRepeat ? 'call' : 'vote'
   }
 
-  missesLeader(leader: bigint, elapsed: Duration, isDown: boolean): void {
+  onLeaderTimeout(leader: bigint, elapsed: Duration, isDown: boolean): void {
     this.target.watcher?.mark({
       kind: 'election',
       text: `has not heard from ${this.nameOf(leader)} for ${toMs(elapsed)} ms${isDown ? ', and finds no program at its address' : ''}`,
@@ -135,7 +135,7 @@ export class ElectionMarks implements ElectionObserver {
     this.preVoteRequest = name
   }
 
-  answers(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void {
+  onVoteRequest(candidate: bigint, term: number, isReal: boolean, ballot: Ballot): void {
     const { watcher } = this.target
     if (isReal) this.isNew = false
     if (watcher === null) return
@@ -164,7 +164,7 @@ export class ElectionMarks implements ElectionObserver {
       : `it still hears from ${this.nameOf(leader)}`
   }
 
-  counts(voter: bigint, term: number, isReal: boolean, isYes: boolean): void {
+  onVoteReply(voter: bigint, term: number, isReal: boolean, isYes: boolean): void {
     if (this.target.watcher === null) return
     const cause = voteReplyName(voter, this.core.id, isReal, isYes ? term : null)
     const text = `${isYes ? 'has' : 'is refused'} the ${voteNoun(isReal)} of ${this.nameOf(voter)}`
@@ -195,7 +195,7 @@ export class ElectionMarks implements ElectionObserver {
     this.target.watcher?.mark({ kind, text, name, because: cause === null ? [] : [cause] })
   }
 
-  leads(): void {
+  onElected(): void {
     const { id, term, members } = this.core
     const text = `leads in term ${term}${members.voters.length === 1 ? ', as the only voter' : ''}`
     this.markTransition('leader', text, leadName(id, term), this.support)
@@ -203,7 +203,7 @@ export class ElectionMarks implements ElectionObserver {
     this.isTimeoutMarked = false
   }
 
-  follows(term: number, leader: bigint | null, sender: bigint | null): void {
+  onFollow(term: number, leader: bigint | null, sender: bigint | null): void {
     const { core, leaderless } = this
     const first = core.role === 'leader' ? `steps down in term ${core.term}` : 'withdraws as a candidate'
     if (leader !== null) {

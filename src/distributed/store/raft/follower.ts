@@ -91,7 +91,7 @@ export class Follower {
   private reply(isAccepted: boolean, index: number, isAfterFlush = false): void {
     const { self, round } = this
     const term = isAccepted ? 0 : (self.log.termAt(index) ?? 0)
-    const appended = { isAccepted, index, term, round, forgot: self.forgot }
+    const appended = { isAccepted, index, term, round, forgot: self.lossId }
     const body = { kind: RaftKind.RAFT_APPENDED, appended }
     if (isAfterFlush) self.sendAfterFlush(this.leader!, body)
     else self.send(this.leader!, body)

@@ -44,7 +44,7 @@ export class HeldCalls {
   }
 
   /** @returns whether the messages were sent as the reply to a held call */
-  answer(member: bigint, messages: readonly RaftMessage[]): boolean {
+  reply(member: bigint, messages: readonly RaftMessage[]): boolean {
     const calls = this.held.get(member)
     if (calls === undefined || !messages.every(({ body }) => RESPONSE_KINDS.has(body.kind))) return false
     this.held.delete(member)

@@ -32,7 +32,7 @@ const EMPTY_BYTES = new Uint8Array(0)
 interface Transfer {
   readonly to: bigint
   readonly until: Instant
-  isAsked: boolean
+  isRequested: boolean
 }
 
 /** A heartbeat may leave early by this share of its interval. */
@@ -172,22 +172,22 @@ export class Leader {
     if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
     this.noteIncarnation(peer, appended)
     if (round > peer.ackedRound) {
-      peer.answered(round, now)
+      peer.ackRound(round, now)
       this.countRounds()
     }
     if (!isAccepted) return this.replication.refused(peer, index, term)
     // Ignore a reply sent before the member restarted: its report about its log is stale.
-    if (appended.forgot !== peer.forgot && hasVote(peer.forgot)) return
+    if (appended.forgot !== peer.lossId && hasVote(peer.lossId)) return
     peer.accepted(index)
     if (index > this.self.commitIndex) this.commit(now)
-    if (peer.forgot !== 0) this.confirmRecovery(peer)
+    if (peer.lossId !== 0) this.confirmRecovery(peer)
     this.witness.sendIfDue(now)
     this.handOver()
   }
 
   private noteIncarnation(peer: RaftPeer, appended: Appended): void {
     const { forgot } = appended
-    if (forgot === peer.forgot) return
+    if (forgot === peer.lossId) return
     if (forgot !== 0)
       peer.recordLoss(forgot, this.self.log.append(this.self.term, EMPTY_BYTES), this.rounds.sent)
     else if (peer.hasRecovered(appended)) peer.clearLoss()
@@ -197,10 +197,10 @@ export class Leader {
    * Notifies a member that lost state when it has recovered: once it has an entry that the others committed without it,
    * after its return. The others would elect no candidate that lacks this entry, so a forgotten vote can do no harm.
    */
-  private confirmRecovery({ id, match, completeAt, forgot }: RaftPeer): void {
+  private confirmRecovery({ id, match, recoveryIndex, lossId }: RaftPeer): void {
     // A member that still has its vote needs only this leader's log, which has all committed entries.
-    const reached = hasVote(forgot) ? match : Math.min(match, this.self.commitIndex)
-    if (reached >= completeAt) this.self.send(id, { kind: RaftKind.RAFT_RECOVERED, forgot })
+    const reached = hasVote(lossId) ? match : Math.min(match, this.self.commitIndex)
+    if (reached >= recoveryIndex) this.self.send(id, { kind: RaftKind.RAFT_RECOVERED, forgot: lossId })
   }
 
   private countRounds(): void {
@@ -274,7 +274,7 @@ export class Leader {
     const peer = this.replication.peer(id)
     if (
       peer === undefined ||
-      peer.forgot !== 0 ||
+      peer.lossId !== 0 ||
       peer.match + PROMOTE_LAG < this.self.commitIndex ||
       peer.match === 0
     )
@@ -287,7 +287,7 @@ export class Leader {
       throw new StackError('ERR_BAD_ARGUMENT', `member ${to} cannot take over`, {
         hint: 'choose another member that has a vote',
       })
-    this.transfer = { to, until: after(now, settings.electionTimeout), isAsked: false }
+    this.transfer = { to, until: after(now, settings.electionTimeout), isRequested: false }
     this.hasTransferred = true
     this.handOver()
   }
@@ -300,7 +300,7 @@ export class Leader {
       .filter(
         peer =>
           peer.state === 'streaming' &&
-          peer.forgot === 0 &&
+          peer.lossId === 0 &&
           peer.ackedAt > 0 &&
           this.replyDueAt(peer) > since,
       )
@@ -310,9 +310,9 @@ export class Leader {
 
   private handOver(): void {
     const { transfer } = this
-    if (transfer === null || transfer.isAsked) return
+    if (transfer === null || transfer.isRequested) return
     if (this.replication.peer(transfer.to)?.match !== this.self.log.lastIndex) return
-    transfer.isAsked = true
+    transfer.isRequested = true
     this.sendTimeoutNow(transfer.to)
   }
 
@@ -348,7 +348,7 @@ export class Leader {
     return member === this.self.id ? this.self.log.lastIndex : (this.replication.peer(member)?.match ?? 0)
   }
 
-  isSilent(member: bigint, now: Instant): boolean {
+  isUnresponsive(member: bigint, now: Instant): boolean {
     const peer = this.replication.peer(member)
     if (peer === undefined) return false
     return now > this.replyDueAt(peer) + UNRESPONSIVE_TIMEOUTS * this.self.settings.electionTimeout

@@ -92,7 +92,7 @@ export type ReportEvent = (level: 'info' | 'warn' | 'error', event: string, text
 export interface LinksOptions {
   readonly report: ReportEvent
   /** For messages: what the members run, and the key of its settings in a node file, if it has one. */
-  readonly words: { readonly noun: string; readonly configKey?: string }
+  readonly wording: { readonly noun: string; readonly configKey?: string }
   /** Whether this member's snapshot may be given to others. */
   readonly isTrusted: () => boolean
   /** Id of the cluster that owns the log; 0n while that is not known. */
@@ -111,8 +111,8 @@ export interface LinksOptions {
 }
 
 interface Link {
-  readonly place: string
-  readonly line: MemberLink
+  readonly endpoint: string
+  readonly primary: MemberLink
   /** Takes heartbeats and votes while entries hold up `line`. It connects when it is first needed. */
   readonly bypass: MemberLink
   readonly slowness: PersistentFault
@@ -120,8 +120,8 @@ interface Link {
   isForeign: boolean
 }
 
-function drop({ line, bypass }: Link): void {
-  line.drop()
+function drop({ primary, bypass }: Link): void {
+  primary.drop()
   bypass.drop()
 }
 
@@ -156,7 +156,7 @@ export class Links implements RaftTransport {
     }
     for (const [id, list] of byMember) {
       const member = members.all.find(one => one.id === id) ?? this.callers.get(id)
-      if (this.held.answer(id, list) || member === undefined) continue
+      if (this.held.reply(id, list) || member === undefined) continue
       for (const call of splitIntoCalls(list)) void this.sendMessages(member, call)
     }
   }
@@ -187,13 +187,13 @@ export class Links implements RaftTransport {
     const link = this.linkTo(member)
     const bytes = messages.reduce((sum, message) => sum + entryBytes(message), 0)
     try {
-      if (bytes === 0 && link.line.backlogMs > this.options.electionMs / ELECTION_ROUND_TRIPS)
+      if (bytes === 0 && link.primary.backlogMs > this.options.electionMs / ELECTION_ROUND_TRIPS)
         return await this.sendViaBypass(link, messages)
-      if (link.line.calls >= (bytes === 0 ? CALLS_MAX : ENTRY_CALLS_MAX)) {
+      if (link.primary.calls >= (bytes === 0 ? CALLS_MAX : ENTRY_CALLS_MAX)) {
         if (bytes > 0) onUnreachable(member.id)
         return
       }
-      const reply = await link.line.send({ cluster: cluster(), from, messages }, bytes)
+      const reply = await link.primary.send({ cluster: cluster(), from, messages }, bytes)
       if (reply === null) return
       this.reportForeignStore(link, member, reply.status === ReceiveStatus.OTHER_CLUSTER)
       this.reportSpeed(link, member)
@@ -216,10 +216,10 @@ export class Links implements RaftTransport {
     if (reply !== null && reply.messages.length > 0) onAnswers(reply.messages)
   }
 
-  private reportSpeed({ line, slowness }: Link, member: Member): void {
+  private reportSpeed({ primary, slowness }: Link, member: Member): void {
     const { report } = this.options
-    if (line.roundTripMs > this.options.electionMs) {
-      if (slowness.persists(this.now)) report('warn', 'slow-member', this.tooSlowMessage(member, line))
+    if (primary.roundTripMs > this.options.electionMs) {
+      if (slowness.persists(this.now)) report('warn', 'slow-member', this.tooSlowMessage(member, primary))
     } else if (slowness.clear())
       report('info', 'member-in-time', `${member.name} at ${member.address} answers in time`)
   }
@@ -227,7 +227,7 @@ export class Links implements RaftTransport {
   private tooSlowMessage({ name, address }: Member, { roundTripMs }: MemberLink): string {
     const label = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
     const needed = Math.ceil((ELECTION_ROUND_TRIPS * roundTripMs) / 100) * 100
-    const { configKey } = this.options.words
+    const { configKey } = this.options.wording
     const todo = `Set ${configKey === undefined ? '' : `${configKey}.`}electionMs to ${needed} on all members, or make the link faster`
     return `${label}, which is too long for an electionMs of ${this.options.electionMs}. ${todo}`
   }
@@ -247,9 +247,9 @@ export class Links implements RaftTransport {
     const unresponsive: string[] = []
     for (const member of all) {
       if (member.id === self.id || !voters.includes(member.id)) continue
-      const { line } = this.linkTo(member)
-      if (this.isSilent(member)) unresponsive.push(`${member.name} at ${member.address}`)
-      else if (line.roundTripMs > electionMs) return this.tooSlowMessage(member, line)
+      const { primary } = this.linkTo(member)
+      if (this.isUnresponsive(member)) unresponsive.push(`${member.name} at ${member.address}`)
+      else if (primary.roundTripMs > electionMs) return this.tooSlowMessage(member, primary)
     }
     return unresponsive.length === 0
       ? 'the other members answer, but none is elected. Look at their logs'
@@ -257,8 +257,8 @@ export class Links implements RaftTransport {
   }
 
   /** Whether a member has stopped answering. Valid only while it is being called, as during an election. */
-  isSilent(member: Member): boolean {
-    const { repliedAt: answeredAt, roundTripMs } = this.linkTo(member).line
+  isUnresponsive(member: Member): boolean {
+    const { repliedAt: answeredAt, roundTripMs } = this.linkTo(member).primary
     const timeoutMs = Math.max(SLOW_MS, 2 * (this.options.electionMs + roundTripMs))
     return answeredAt === null || this.now > after(answeredAt, milliseconds(timeoutMs))
   }
@@ -266,7 +266,7 @@ export class Links implements RaftTransport {
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
   private reportForeignStore(link: Link, { name, address }: Member, isForeign: boolean): void {
     if (isForeign && !link.isForeign) {
-      const label = `${name} at ${address} has the data of another ${this.options.words.noun}, and does not take part in this one`
+      const label = `${name} at ${address} has the data of another ${this.options.wording.noun}, and does not take part in this one`
       const todo = 'Stop it, give it its own directory or a new one, and start it again'
       this.options.report('warn', 'stranger', `${label}. ${todo}`)
     }
@@ -284,11 +284,11 @@ export class Links implements RaftTransport {
   private linkTo(member: Member): Link {
     const endpoint = `${member.address} ${member.port}`
     const known = this.links.get(member.id)
-    if (known?.place === endpoint) return known
+    if (known?.endpoint === endpoint) return known
     if (known !== undefined) drop(known)
     const link = {
-      place: endpoint,
-      line: this.createMemberLink(member, () => this.options.onUnreachable(member.id)),
+      endpoint,
+      primary: this.createMemberLink(member, () => this.options.onUnreachable(member.id)),
       bypass: this.createMemberLink(member, () => {}),
       slowness: new PersistentFault(milliseconds(SLOW_MS)),
       isForeign: false,
@@ -303,7 +303,7 @@ export class Links implements RaftTransport {
       dial: () => this.dial(member, Number.POSITIVE_INFINITY),
       firstReplyMs: this.longWaitMs,
       roundTripMsMax: this.options.electionMs,
-      onSilent: onTimeout,
+      onUnreachable: onTimeout,
     })
   }
 
@@ -364,7 +364,7 @@ export class Links implements RaftTransport {
     if (member === undefined) return false
     if (this.isClosed) return false
     for (const other of all)
-      if (other !== member && other.id !== this.options.self.id) void this.linkTo(other).line.open()
+      if (other !== member && other.id !== this.options.self.id) void this.linkTo(other).primary.open()
     try {
       const { client } = this.dial(member, Math.max(PROBE_MS, this.options.electionMs))
       await client.ready().finally(() => client.close())
@@ -377,7 +377,7 @@ export class Links implements RaftTransport {
   /** Asks the quorum device. A store without a cluster ID yet has nothing to lose, and no device. */
   async queryDevice(request: Question, { witness }: Members): Promise<Answer | null> {
     const cluster = this.options.cluster()
-    return witness === null || cluster === 0n ? null : this.device.ask({ ...witness, cluster }, request)
+    return witness === null || cluster === 0n ? null : this.device.request({ ...witness, cluster }, request)
   }
 
   tryDevice(endpoint: string): Promise<DeviceProblem | null> {

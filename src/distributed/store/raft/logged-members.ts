@@ -22,7 +22,7 @@ export function loggedMembers(
   snapshot: MembersAt,
   given: readonly MembersAt[] | undefined,
 ): MembersAt[] {
-  const { found, isWhole: isComplete } = changesInMemory(log, snapshot.index)
+  const { changes: found, isComplete } = changesInMemory(log, snapshot.index)
   const before = found.findLast(({ index }) => index <= snapshot.index)
   if (before !== undefined && !isSameMembership(before.members, snapshot.members))
     throw misuse(
@@ -52,24 +52,24 @@ export function loggedMembers(
 }
 
 /** @returns the changes in memory, and whether all entries after the snapshot are there */
-function changesInMemory(log: RaftLog, snapshotIndex: number): { found: MembersAt[]; isWhole: boolean } {
-  const found: MembersAt[] = []
+function changesInMemory(log: RaftLog, snapshotIndex: number): { changes: MembersAt[]; isComplete: boolean } {
+  const changes: MembersAt[] = []
   let isComplete = true
   for (let index = log.baseIndex + 1; index <= log.lastIndex;) {
     const entries = entriesAt(log, index)
     if (entries.length === 0) {
       // The missing entry may have replaced an earlier change, which then says nothing about the snapshot.
-      if (index <= snapshotIndex) found.length = 0
+      if (index <= snapshotIndex) changes.length = 0
       else isComplete = false
       index++
     }
     for (const { data } of entries) {
       const members = parseMembersEntry(data, index)
-      if (members !== null) found.push({ index, members })
+      if (members !== null) changes.push({ index, members })
       index++
     }
   }
-  return { found, isWhole: isComplete }
+  return { changes, isComplete }
 }
 
 function entriesAt(log: RaftLog, first: number) {

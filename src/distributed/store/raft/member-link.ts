@@ -26,7 +26,7 @@ export interface MemberLinkOptions {
   /** The longest round trip that is of use, in ms. */
   readonly roundTripMsMax: number
   /** Called when messages may have been lost. */
-  readonly onSilent: () => void
+  readonly onUnreachable: () => void
 }
 
 interface Call {
@@ -41,8 +41,8 @@ interface Connection extends DialedClient {
   /** The size of their entries. */
   bytes: number
   /** The time of the last answer, or of the first call after that. */
-  silentSince: Instant
-  hasAnswered: boolean
+  waitingSince: Instant
+  hasReplied: boolean
 }
 
 export class MemberLink {
@@ -78,7 +78,7 @@ export class MemberLink {
    */
   async send(batch: MessageBatch, bytes: number): Promise<BatchReply | null> {
     const connection = this.connection()
-    const isWarm = connection.hasAnswered
+    const isWarm = connection.hasReplied
     const call = this.begin(connection, bytes)
     try {
       const reply = await connection.api.send(batch)
@@ -88,7 +88,7 @@ export class MemberLink {
       }
       return reply
     } catch (error) {
-      connection.hasAnswered = false
+      connection.hasReplied = false
       if (connection === this.current) throw error
       return null
     } finally {
@@ -99,7 +99,7 @@ export class MemberLink {
   /** Connects ahead of the next call. */
   async open(): Promise<void> {
     const connection = this.connection()
-    if (connection.hasAnswered || connection.calls.size > 0) return
+    if (connection.hasReplied || connection.calls.size > 0) return
     const call = this.begin(connection, 0)
     await connection.client.ready().catch(() => {})
     this.end(connection, call)
@@ -120,8 +120,8 @@ export class MemberLink {
         api: new RaftV1Client(client),
         calls: new Set(),
         bytes: 0,
-        silentSince: waitingSince,
-        hasAnswered: false,
+        waitingSince,
+        hasReplied: false,
       }
     }
     return this.current
@@ -129,7 +129,7 @@ export class MemberLink {
 
   private hasTimedOut(connection: Connection): boolean {
     if (connection.calls.size === 0) return false
-    return this.msSince(connection.silentSince) > this.timeouts.limitMs(oldestBytesOf(connection))
+    return this.msSince(connection.waitingSince) > this.timeouts.limitMs(oldestBytesOf(connection))
   }
 
   /** Only one silent connection is kept. What the other has not sent would take bandwidth from the next one. */
@@ -141,18 +141,18 @@ export class MemberLink {
     this.overdue = keepsOlder ? overdue : timedOut
     const other = keepsOlder ? timedOut : overdue
     other?.abort()
-    this.options.onSilent()
+    this.options.onUnreachable()
   }
 
   /** A connection that has worked more recently has the better chance, unless the older one is amid a large call. */
   private mayReplyFirst(older: Connection, newer: Connection): boolean {
-    const firstReplyMs = newer.hasAnswered ? 0 : this.options.firstReplyMs
-    return this.msSince(older.silentSince) < firstReplyMs + maxTransferMs(oldestBytesOf(older))
+    const firstReplyMs = newer.hasReplied ? 0 : this.options.firstReplyMs
+    return this.msSince(older.waitingSince) < firstReplyMs + maxTransferMs(oldestBytesOf(older))
   }
 
   private begin(connection: Connection, bytes: number): Call {
     const call = { bytes, at: this.options.clock.now() }
-    if (connection.calls.size === 0) connection.silentSince = call.at
+    if (connection.calls.size === 0) connection.waitingSince = call.at
     connection.calls.add(call)
     connection.bytes += bytes
     return call
@@ -160,15 +160,15 @@ export class MemberLink {
 
   /** @returns whether the answer shows the link's present speed: false if a newer connection has overtaken it */
   private onReply(connection: Connection, { bytes, at }: Call): boolean {
-    if (connection === this.overdue && this.current?.hasAnswered !== true) {
+    if (connection === this.overdue && this.current?.hasReplied !== true) {
       this.overdue = this.current
       this.current = connection
       this.closeOverdueIfIdle()
     }
     if (connection !== this.current) return false
-    this.timeouts.onReply(bytes, this.msSince(at), this.msSince(connection.silentSince))
-    this.repliedAt = connection.silentSince = this.options.clock.now()
-    connection.hasAnswered = true
+    this.timeouts.onReply(bytes, this.msSince(at), this.msSince(connection.waitingSince))
+    this.repliedAt = connection.waitingSince = this.options.clock.now()
+    connection.hasReplied = true
     return true
   }
 
@@ -190,7 +190,7 @@ export class MemberLink {
     this.current = this.overdue = null
     for (const connection of connections) connection?.client.close()
     if (connections.some(connection => connection !== null && connection.calls.size > 0))
-      this.options.onSilent()
+      this.options.onUnreachable()
   }
 }
 

@@ -75,7 +75,7 @@ export interface MemberLogOptions extends TimeSource {
   /** Called for each entry that the log has when it is opened. @internal */
   readonly onLogged?: OnLogged | undefined
   readonly random: Random
-  readonly others: RaftTransport
+  readonly transport: RaftTransport
   /** Whether the journal's disk has stopped completing requests. */
   readonly isDiskHung?: (() => boolean) | undefined
   /** Without it, the member reports no marks. */
@@ -96,7 +96,7 @@ export interface MemberLogOptions extends TimeSource {
   /** Called when this member has had no working leader for some time, and when it has one again. */
   readonly onLeaderless?: (isLeaderless: boolean) => void
   /** Called once if two members claim to lead in the same term. */
-  readonly onRival?: () => void
+  readonly onSplitBrain?: () => void
   /** Called when the journal has failed. Reopening it shows what is durable. */
   readonly onEnded: (error: Error) => void
 }
@@ -333,11 +333,11 @@ export class MemberLog {
 
   receive(messages: readonly RaftMessage[]): void {
     if (this.isWithdrawn) return this.noteIgnoredLeader(messages)
-    const hadSecondLeader = this.core.rivalMessages > 0
+    const hadSecondLeader = this.core.splitBrainMessages > 0
     this.handleEvent(now => {
       for (const message of messages) if (!this.mustIgnore(message, now)) this.core.receive(message, now)
     })
-    if (!hadSecondLeader && this.core.rivalMessages > 0) this.options.onRival?.()
+    if (!hadSecondLeader && this.core.splitBrainMessages > 0) this.options.onSplitBrain?.()
   }
 
   private noteIgnoredLeader(messages: readonly RaftMessage[]): void {
@@ -393,7 +393,7 @@ export class MemberLog {
   }
 
   /** @returns false if this member rejects the snapshot */
-  takesSnapshot(from: bigint, term: number, index: number): boolean {
+  acceptSnapshot(from: bigint, term: number, index: number): boolean {
     if (this.isWithdrawn) return false
     let isAccepted = false
     this.handleEvent(now => {
@@ -433,7 +433,7 @@ export class MemberLog {
     if (options.hasEarlyHeartbeats && this.isLeading && this.log.isDirty) core.heartbeatEarly(this.now)
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
     this.entryMarks?.markChanges()
-    if (messages.length > 0) options.others.send(messages, core.members)
+    if (messages.length > 0) options.transport.send(messages, core.members)
     const isWriting = this.log.isDirty
     if (isWriting || messagesAfterFlush.length + toDevice.length > 0)
       void this.makeDurable(messagesAfterFlush, toDevice, messages.length > 0)
@@ -502,13 +502,13 @@ export class MemberLog {
     }
     if (this.isClosed) return
     log.durableTerm = Math.max(log.durableTerm, term)
-    if (messages.length > 0) this.options.others.send(messages, this.core.members)
+    if (messages.length > 0) this.options.transport.send(messages, this.core.members)
     for (const request of toDevice) void this.queryDevice(request)
     this.handleEvent(now => this.core.flushed(now))
   }
 
   private async queryDevice(request: Question): Promise<void> {
-    const reply = await this.options.others.queryDevice(request, this.core.members)
+    const reply = await this.options.transport.queryDevice(request, this.core.members)
     this.handleEvent(now => this.core.deviceSaid(request, reply, now))
   }
 
@@ -584,7 +584,7 @@ export class MemberLog {
   }
 
   private async probe(member: bigint): Promise<void> {
-    if (await this.options.others.isGone(member, this.core.members))
+    if (await this.options.transport.isGone(member, this.core.members))
       this.handleEvent(now => this.core.gone(member, now))
   }
 
@@ -592,7 +592,7 @@ export class MemberLog {
     // A second transfer would abort the first, which is further along.
     if (this.restoring.has(member)) return
     this.restoring.add(member)
-    const index = await this.options.others.sendSnapshot(member, this.core.members, this.core.term)
+    const index = await this.options.transport.sendSnapshot(member, this.core.members, this.core.term)
     // The member may be starting or opening its store, which can take seconds.
     if (index === null) await delay(this.options, SNAPSHOT_PAUSE_MS)
     this.restoring.delete(member)

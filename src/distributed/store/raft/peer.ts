@@ -28,8 +28,8 @@ export class RaftPeer {
    * Nonzero if the member has lost entries, and perhaps votes. Its acknowledgements are then ignored until it has
    * stored an entry written after the leader learned of the loss.
    */
-  forgot = 0
-  completeAt = 0
+  lossId = 0
+  recoveryIndex = 0
   /** The latest round when the loss was noticed. Replies to later rounds were sent after that. */
   private lossRound = 0
   /** The incarnation (`forgot` value) of the last loss from which the member recovered. */
@@ -58,7 +58,7 @@ export class RaftPeer {
   }
 
   /** A round's number is the time at which it began. */
-  answered(round: number, now: number): void {
+  ackRound(round: number, now: number): void {
     this.ackedRound = round
     this.ackedAt = now
     this.roundTrip = Math.max(0, now - round)
@@ -72,7 +72,7 @@ export class RaftPeer {
 
   /** @param next - the index at which the logs may match */
   refused(next: number): void {
-    if (this.forgot !== 0) this.match = Math.min(this.match, next - 1)
+    if (this.lossId !== 0) this.match = Math.min(this.match, next - 1)
     // Ignore a stale rejection, from before the member accepted more or before we probed further back.
     if (next <= this.match || next >= this.next || this.state === 'restoring') return
     this.probe(next)
@@ -97,9 +97,9 @@ export class RaftPeer {
   }
 
   /** Records that the member restarted and lost data. */
-  recordLoss(lossId: number, completeAt: number, round: number): void {
-    this.forgot = lossId
-    this.completeAt = completeAt
+  recordLoss(lossId: number, recoveryIndex: number, round: number): void {
+    this.lossId = lossId
+    this.recoveryIndex = recoveryIndex
     this.lossRound = round
     this.match = 0
   }
@@ -114,13 +114,13 @@ export class RaftPeer {
    * entry or round from after the loss can show that; any other may have been sent before the loss.
    */
   hasRecovered({ isAccepted, index, round }: Appended): boolean {
-    return (isAccepted && index >= this.completeAt) || (hasVote(this.forgot) && round > this.lossRound)
+    return (isAccepted && index >= this.recoveryIndex) || (hasVote(this.lossId) && round > this.lossRound)
   }
 
   clearLoss(): void {
     // If the member had forgotten its votes, the rounds that it answered earlier do not count.
-    if (!hasVote(this.forgot)) this.ackedRound = 0
-    this.recoveredLossId = this.forgot
-    this.forgot = 0
+    if (!hasVote(this.lossId)) this.ackedRound = 0
+    this.recoveredLossId = this.lossId
+    this.lossId = 0
   }
 }

@@ -65,7 +65,7 @@ export class RaftState {
    * The value that reports this member's data loss to a leader: its incarnation, plus `ENTRIES_LOST` if it kept its vote. 0 for
    * no loss.
    */
-  get forgot(): number {
+  get lossId(): number {
     if (this.hasLostVote) return this.incarnation
     return this.lacksEntries || this.log.isCut === true ? this.incarnation + ENTRIES_LOST : 0
   }

@@ -20,8 +20,8 @@ interface SharedAppend {
 }
 
 /** A member's match index; 0 if it may have forgotten its votes, since it then does not count. */
-const matchOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.match : 0)
-const roundOf = (peer: RaftPeer): number => (hasVote(peer.forgot) ? peer.ackedRound : 0)
+const matchOf = (peer: RaftPeer): number => (hasVote(peer.lossId) ? peer.match : 0)
+const roundOf = (peer: RaftPeer): number => (hasVote(peer.lossId) ? peer.ackedRound : 0)
 
 export class Replication {
   private readonly self: RaftState

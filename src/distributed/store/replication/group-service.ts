@@ -13,6 +13,6 @@ export interface GroupService {
 export const groupService = (membership: ReplicaMembership): GroupService => ({
   leader: () => membership.leader(),
   members: () => membership.untilElected()?.then(() => membership.members()) ?? membership.members(),
-  found: async () => (await refusalOr(() => membership.found())) ?? '',
+  found: async () => (await refusalOr(() => membership.bootstrap())) ?? '',
   changeMembers: async request => (await refusalOr(() => membership.change(request))) ?? '',
 })

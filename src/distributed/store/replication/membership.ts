@@ -91,10 +91,10 @@ export class ReplicaMembership {
   }
 
   /** @throws StoreRefusal */
-  async found(): Promise<void> {
+  async bootstrap(): Promise<void> {
     const replica = this.replica()
     try {
-      await replica.found()
+      await replica.bootstrap()
     } catch (error) {
       if (!(error instanceof StackError)) throw error
       if (error.code === 'ERR_ALREADY') refuse('founded-before')
@@ -152,8 +152,9 @@ export class ReplicaMembership {
   }
 
   private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
-    const { objectionTo } = this.kind
-    const objection = objectionTo === undefined ? null : await this.callMember(address, port, objectionTo)
+    const { checkCompatible } = this.kind
+    const objection =
+      checkCompatible === undefined ? null : await this.callMember(address, port, checkCompatible)
     if (objection !== null) throw new StoreRefusal(objection)
     const {
       self: id,

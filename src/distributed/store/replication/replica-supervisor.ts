@@ -76,9 +76,9 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   protected async openState(options: StateOptions): Promise<State> {
     const { host, kind, settings } = this
     const events = {
-      onOver: (error: Error | null) => (error === null ? this.onLogReplaced() : this.ended(error)),
+      onEnded: (error: Error | null) => (error === null ? this.onLogReplaced() : this.ended(error)),
       isDiskHung: () => this.disk.isHung,
-      onLeads: (leads: boolean) =>
+      onLeadership: (leads: boolean) =>
         this.report('info', leads ? 'leads' : 'follows', `term ${this.replica?.log.core.term}`),
     }
     this.replica = await Replica.open({ host, kind, options, settings, events })
@@ -149,8 +149,8 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
   override health(): string | null {
     const reason = super.health()
     if (reason !== null) return reason
-    const { problem: trouble } = this
-    return trouble && MEMBER_PROBLEMS[trouble](this.wording.noun)
+    const { problem } = this
+    return problem && MEMBER_PROBLEMS[problem](this.wording.noun)
   }
 
   get problem(): MemberProblem | null {

@@ -63,8 +63,8 @@ const TWO_LEADERS =
 
 export interface ReplicaEvents {
   /** Called when the replica must be reopened: the journal failed, or another member's snapshot replaced it. */
-  readonly onOver: (error: Error | null) => void
-  readonly onLeads: (leads: boolean) => void
+  readonly onEnded: (error: Error | null) => void
+  readonly onLeadership: (leads: boolean) => void
   readonly isDiskHung?: () => boolean
 }
 
@@ -146,7 +146,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     let replica: Replica<State>
     const links = new Links(host, {
       report,
-      words: kind.wording,
+      wording: kind.wording,
       isTrusted: () => replica.isTrusted,
       journal,
       self,
@@ -164,7 +164,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       clock,
       timers,
       random: options.random,
-      others: links,
+      transport: links,
       members: {
         index: journal.snapshot?.index ?? 0,
         members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,
@@ -188,9 +188,9 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       hasEarlyHeartbeats: kind.hasEarlyHeartbeats,
       onLeadership: leads => replica.onLeadership(leads),
       onDamaged: () => replica.resave(),
-      onEnded: error => events.onOver(error),
+      onEnded: error => events.onEnded(error),
       onLeaderless: isLeaderless => links.reportLeader(isLeaderless, replica.log.core.members),
-      onRival: () => report('error', 'two-leaders', TWO_LEADERS),
+      onSplitBrain: () => report('error', 'two-leaders', TWO_LEADERS),
     })
     const used = log.core.members.level
     if (used > kind.level()) throw kind.tooOld?.(used) ?? tooOldError(kind, used)
@@ -212,7 +212,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     // Ignore a failure here: a caller that waits for the first command gets the error.
     if (leads) this.state.lead().catch(() => {})
     else this.state.follow()
-    this.events.onLeads(leads)
+    this.events.onLeadership(leads)
     this.nextLeader.release()
   }
 
@@ -261,7 +261,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   /** Begins a new group with this member alone. @throws StackError `ERR_ALREADY` */
-  async found(): Promise<void> {
+  async bootstrap(): Promise<void> {
     const { journal } = this.log
     if (!this.isWaiting || journal.lastIndex > 0)
       throw new StackError(
@@ -276,7 +276,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.kind.level() }),
     )
     await journal.flush()
-    this.events.onOver(null)
+    this.events.onEnded(null)
   }
 
   /** @returns why `place` cannot be a quorum device; null if it can */
@@ -332,7 +332,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   private isUnresponsive(member: Member): boolean {
     const { leader, members } = this.log.core
     if (leader !== null || this.log.isWithdrawn || member.id === this.id) return this.log.isSilent(member.id)
-    return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
+    return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isUnresponsive(member)
   }
 
   send({ cluster, from, messages }: MessageBatch): Promise<BatchReply> {
@@ -370,7 +370,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     const { cluster, from, to, term, index, number } = chunk
     if (this.isForeign(cluster)) return ReceiveStatus.OTHER_CLUSTER
     if (this.isClosed || to !== this.self.id) return ReceiveStatus.OUT_OF_ORDER
-    if (!this.log.takesSnapshot(from, term, index))
+    if (!this.log.acceptSnapshot(from, term, index))
       return index <= this.log.committedIndex ? ReceiveStatus.SNAPSHOT_COMPLETE : ReceiveStatus.OUT_OF_ORDER
     if (number === 0) this.beginSnapshot(chunk)
     const { receiver: intake } = this
@@ -399,13 +399,13 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     this.saved = before.then(() => this.save(intake))
     this.saved.catch(error => {
       // A paused log reports no failure, and nothing else would reopen it.
-      if (isPaused && !this.isClosed) this.events.onOver(error)
+      if (isPaused && !this.isClosed) this.events.onEnded(error)
     })
   }
 
   private async save(intake: SnapshotReceiver): Promise<void> {
     await this.log.journal.saveSnapshot(intake.info, intake.parts())
-    if (!this.isClosed) this.events.onOver(null)
+    if (!this.isClosed) this.events.onEnded(null)
   }
 
   async close(): Promise<void> {

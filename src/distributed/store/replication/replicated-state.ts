@@ -63,7 +63,7 @@ export interface GroupKind {
    * Asks a node that is to be added whether it runs the same thing, before any other question.
    * @returns the reason for a `StoreRefusal`; null if it does. A rejection counts as no answer
    */
-  readonly objectionTo?: (rpc: RpcCaller) => Promise<string | null>
+  readonly checkCompatible?: (rpc: RpcCaller) => Promise<string | null>
 }
 
 export interface StateOptions extends SnapshotterOptions, TimeSource {

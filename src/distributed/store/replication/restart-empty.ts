@@ -47,18 +47,28 @@ export async function restartEmpty(
   const lock = await disk.lock(`${folder}/lock`)
   try {
     const found = new MembersFinder(membersIn)
-    const { salt, term } = await salvage(disk, folder, name, found.take)
+    const { salt, term } = await salvage(disk, folder, name, found.sink)
     const snapshot = await lastSnapshot(disk, folder)
     const mark = await readMark(disk, folder)
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
     // If this journal was still recovering from earlier damage, keep the earlier one: it may hold the only remaining
     // data, as on a group's last member.
-    const isUseless = mark?.isLost === true || mark?.vote.candidate === VOTE_LOST
+    const isRepeatDamage = mark?.isLost === true || mark?.vote.candidate === VOTE_LOST
     // Starting afresh needs other members. A member that has already done so once must have them.
-    if (salt === null || !(isUseless || hasPeers(found.latest, deriveMemberId(name, { number: salt >>> 0 }))))
+    if (
+      salt === null ||
+      !(isRepeatDamage || hasPeers(found.latest, deriveMemberId(name, { number: salt >>> 0 })))
+    )
       throw error
     const vote = latest?.vote ?? { term, candidate: VOTE_LOST }
-    await beginReset(disk, folder, { owner: name, salt, snapshot, vote, had: latest, isUseless })
+    await beginReset(disk, folder, {
+      owner: name,
+      salt,
+      snapshot,
+      vote,
+      damagedEnd: latest,
+      isRepeatDamage,
+    })
   } finally {
     await lock.release()
   }
@@ -77,7 +87,7 @@ export class MembersFinder {
     this.membersIn = membersIn
   }
 
-  readonly take: SalvageSink = (kind, data, index) => {
+  readonly sink: SalvageSink = (kind, data, index) => {
     const bytes = kind === 'entry' ? data : this.membersIn(data)
     const members = bytes && readMembers(bytes)
     if (members === null || index < this.index) return

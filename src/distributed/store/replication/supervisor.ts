@@ -36,7 +36,7 @@ export interface MemberSupervisorOptions
   /** Addresses or names of the members that the settings list. */
   readonly listed?: readonly string[] | undefined
   /** Where the user writes `from`, if not in the node's file. */
-  readonly placeOfFrom?: string | undefined
+  readonly fromLocation?: string | undefined
   /** Called whenever the state has been opened, and once a second. */
   readonly onTick?: () => void
   /** Called when no call is served any more, before the state is closed. */
@@ -99,7 +99,7 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
     }
     const gate = {
       noun: `the ${wording.noun}`,
-      place: options.placeOfFrom ?? wording.configKey ?? 'its options',
+      place: options.fromLocation ?? wording.configKey ?? 'its options',
       from: options.from,
       members: () => this.memberAddresses(),
       onStranger: () => this.noteForeignStore(),

@@ -20,7 +20,7 @@ interface CachedReply {
   readonly since: bigint
   /** The store's revision when the answer was cached. */
   readonly revision: bigint
-  readonly told: ChangesTold
+  readonly reply: ChangesTold
 }
 
 export class ChangeQueries {
@@ -61,9 +61,9 @@ export class ChangeQueries {
     const { last } = this
     const { revision } = store
     const isNow = last?.store === store && last.revision === revision && last.since === since
-    if (isNow && last.key === key && last.end === end) return last.told
+    if (isNow && last.key === key && last.end === end) return last.reply
     const reported = store.changesFrom({ key, end, since, skip: 0 })
-    this.last = { store, key, end, since, revision, told: reported }
+    this.last = { store, key, end, since, revision, reply: reported }
     return reported
   }
 

@@ -43,7 +43,7 @@ export class ClientQuotas {
   }
 
   /** Fast path of {@link acquire}, for one request. */
-  takeRequest(client: string, bytes: number): RefusalReason | null {
+  acquireRequest(client: string, bytes: number): RefusalReason | null {
     const held = this.usageOf(client)
     const { limits } = this
     if (held.requests >= limits.requests) return REFUSED.requests

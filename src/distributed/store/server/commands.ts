@@ -19,7 +19,7 @@ type ResultSelector<T> = (applied: ApplyResult) => T
 interface Pending extends Proposal {
   readonly command: Command
   /** Converts the command's result to the value that the caller awaits. */
-  readonly answer: ResultSelector<unknown>
+  readonly select: ResultSelector<unknown>
   /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
   readonly isRetryable: boolean
   readonly resolve: (answer: unknown) => void
@@ -53,14 +53,14 @@ export class Commands extends Proposals<Pending> {
 
   /** @throws StoreRefusal `not-leader`, synchronously; any other refusal as a rejection */
   propose(command: Command): Promise<ApplyResult> {
-    return this.ask(command, identity, false)
+    return this.proposeAndSelect(command, identity, false)
   }
 
   /**
    * Like `propose`, but `select` selects the part of the result to return.
    * @param isRetryable - see {@link CommandsOptions.onRefused}
    */
-  ask<T>(command: Command, select: ResultSelector<T>, isRetryable: boolean): Promise<T> {
+  proposeAndSelect<T>(command: Command, select: ResultSelector<T>, isRetryable: boolean): Promise<T> {
     const result = this.append(command, select, isRetryable)
     this.log.decide()
     return result
@@ -115,7 +115,7 @@ export class Commands extends Proposals<Pending> {
     const index = this.recordPosition(command, data)
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
-      this.addPending({ index, command, answer: select, isRetryable, resolve: reported, reject }, data.length)
+      this.addPending({ index, command, select, isRetryable, resolve: reported, reject }, data.length)
     })
   }
 
@@ -131,13 +131,13 @@ export class Commands extends Proposals<Pending> {
     }
   }
 
-  protected applyLocal({ command, answer, isRetryable, resolve, reject }: Pending): void {
+  protected applyLocal({ command, select, isRetryable, resolve, reject }: Pending): void {
     const { state, onApplied, onRefused } = this.options
     try {
       if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
       const applied = state.apply(command)
       onApplied(command, applied)
-      resolve(answer(applied))
+      resolve(select(applied))
     } catch (refusal) {
       const replacement = isRetryable ? onRefused(command, refusal) : null
       if (replacement === null) reject(refusal)

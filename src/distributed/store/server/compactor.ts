@@ -11,7 +11,7 @@ export interface CompactorOptions extends Pick<SnapshotterOptions, 'onUpkeepFail
 interface MaintainedStore {
   readonly state: StoreState
   /** Whether this member leads. A follower compacts only when a command in the log says so. */
-  leads(): boolean
+  isLeader(): boolean
   /** Discards the history before a revision. */
   compact(revision: bigint): Promise<unknown>
 }
@@ -40,7 +40,7 @@ export class Compactor {
 
   /** Called when commands were applied. */
   runIfDue(): void {
-    if (this.isBusy || !this.target.leads()) return
+    if (this.isBusy || !this.target.isLeader()) return
     const { revision, compacted, pastBytes, isCompacting } = this.target.state.history
     if (Number(revision - compacted) > this.historyRevisions * HISTORY_SLACK)
       this.begin(revision - BigInt(this.historyRevisions))

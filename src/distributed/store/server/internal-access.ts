@@ -32,7 +32,7 @@ export interface InternalAccessOptions {
   /** Without it, members are known only by their addresses. */
   readonly mac: Mac | undefined
   /** Null while the store is being reopened. */
-  people(): AuthTable | null
+  auth(): AuthTable | null
   /** Null if the store is not replicated, or is being reopened. */
   group(): { readonly self: bigint; readonly all: readonly Member[] } | null
 }
@@ -56,7 +56,7 @@ export class InternalAccess {
   }
 
   admits(context: RpcContext): boolean {
-    this.wasClosed = this.options.people()?.isEnforced ?? this.wasClosed
+    this.wasClosed = this.options.auth()?.isEnforced ?? this.wasClosed
     if (!this.wasClosed) return true
     const { connection } = context
     // The sender of a datagram is only a claim.
@@ -91,7 +91,7 @@ export class InternalAccess {
   get service(): RpcService {
     const { mac } = this.options
     const prove = (proof: string, context: RpcContext): void => {
-      const [auth, group] = [this.options.people(), this.options.group()]
+      const [auth, group] = [this.options.auth(), this.options.group()]
       if (!auth?.isEnforced || group === null || mac === undefined || context.connection === undefined) return
       const { tokenKey } = auth.saved
       // Compares codes of the codes, so that the time taken reveals nothing.
@@ -106,7 +106,7 @@ export class InternalAccess {
 
   /** Sends this member's proofs when they are due. */
   tick(): void {
-    const [auth, group, now] = [this.options.people(), this.options.group(), this.host.runtime.clock.now()]
+    const [auth, group, now] = [this.options.auth(), this.options.group(), this.host.runtime.clock.now()]
     if (!auth?.isEnforced || group === null || now < this.proveAt) return
     this.proveAt = after(now, milliseconds(PROVE_MS))
     const { mac } = this.options

@@ -35,7 +35,7 @@ export class LeasesById {
 
   /** The IDs of all leases, except the sessions of this store's own clients. */
   get ids(): bigint[] {
-    return this.leases.plain
+    return this.leases.nonSessionIds
   }
 
   /** @returns null if there is no such lease */

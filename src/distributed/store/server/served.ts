@@ -56,7 +56,7 @@ export class ServedStore extends StoreService {
     if (before !== undefined) return before
     const client = clientOf(context)
     const bytes = estimateBytes(txn)
-    const refusal = this.quotas.takeRequest(client, bytes)
+    const refusal = this.quotas.acquireRequest(client, bytes)
     if (refusal !== null) return Promise.resolve({ isDone: false, refusal })
     const reply = super.txn(change, context)
     if (request !== null) {
@@ -86,7 +86,7 @@ export class ServedStore extends StoreService {
     const taken: number[] = []
     const refusals = changes.map(({ txn }) => {
       const bytes = estimateBytes(txn)
-      const refusal = this.quotas.takeRequest(client, bytes)
+      const refusal = this.quotas.acquireRequest(client, bytes)
       if (refusal === null) taken.push(bytes)
       return refusal
     })

@@ -137,7 +137,7 @@ export class StoreServer {
     const { wallMs } = host.runtime
     const common = {
       store: () => this.current(),
-      peerAt: this.peers.at.bind(this.peers),
+      peerAt: this.peers.peerAt.bind(this.peers),
       wallMs,
       marks: host.runtime,
     }
@@ -153,7 +153,7 @@ export class StoreServer {
   private internalCallOptions(mac: Mac | undefined): InternalAccessOptions {
     return {
       mac,
-      people: () => this.supervisor.state?.people ?? null,
+      auth: () => this.supervisor.state?.people ?? null,
       group: () => {
         const replica = this.group?.replica ?? null
         return replica && { self: replica.id, all: replica.log.core.members.all }

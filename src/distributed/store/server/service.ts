@@ -199,7 +199,7 @@ export class StoreService implements StoreV1Service {
   }
 
   async changePeople(command: AuthCommand): Promise<string> {
-    return (await refusalOr(() => this.current().changePeople(command))) ?? ''
+    return (await refusalOr(() => this.current().changeAuth(command))) ?? ''
   }
 
   /** @param id - the transaction's id, if the client has generated it */

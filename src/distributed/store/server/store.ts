@@ -120,7 +120,7 @@ export class Store implements ReplicatedState {
     this.leads = log instanceof LocalLog
     this.findings = log.journal.findings
     this.state = state
-    state.history.run = steps => Pacer.of(options).run(steps)
+    state.history.run = steps => Pacer.forNode(options).run(steps)
     this.commands = new Commands({
       log,
       state,
@@ -143,7 +143,7 @@ export class Store implements ReplicatedState {
     this.compactor = new Compactor(
       {
         state,
-        leads: () => this.leads,
+        isLeader: () => this.leads,
         compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),
       },
       options,
@@ -334,7 +334,7 @@ export class Store implements ReplicatedState {
     this.checkTime(holder)
     refuseIf(holder !== null && this.state.leases.queues.mustWait(txn, holder.lease), 'member-removed')
     refuseIf(this.state.leases.queues.awaitsRestore(txn, holder !== null), 'restored')
-    return this.commands.ask({ kind: CommandKind.CHANGE, change }, toTxnDone, isPatient)
+    return this.commands.proposeAndSelect({ kind: CommandKind.CHANGE, change }, toTxnDone, isPatient)
   }
 
   /** Reads this member's local state, which may be stale if it is not the leader. */
@@ -471,7 +471,7 @@ export class Store implements ReplicatedState {
     return this.loggedAuth?.unapplied(this.commands.applied, this.log.journal) ?? this.state.people
   }
 
-  async changePeople(command: AuthCommand): Promise<void> {
+  async changeAuth(command: AuthCommand): Promise<void> {
     await this.commands.propose({ kind: CommandKind.PEOPLE, people: command })
     // Followers check permissions against their own copy.
     this.announceCommit()

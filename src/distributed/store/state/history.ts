@@ -125,7 +125,7 @@ export class History {
     let position = latest
     if (revision <= this.last)
       while (position !== NO_POSITION && versions.modified(position) > revision)
-        position = versions.before(position)
+        position = versions.previous(position)
     return position === NO_POSITION || versions.changes(position) === 0 ? NO_POSITION : position
   }
 
@@ -199,7 +199,7 @@ export class History {
   /** The revision that created a key, as of the version before its latest. That version must exist. */
   createdBefore(key: string): bigint {
     const { versions } = this
-    return BigInt(versions.created(versions.before(this.keys.get(key)!.latest)))
+    return BigInt(versions.created(versions.previous(this.keys.get(key)!.latest)))
   }
 
   /** Copies the value. @returns the lease that the key had; 0n for none */
@@ -211,7 +211,7 @@ export class History {
     const changes = before === NO_POSITION ? 0 : versions.changes(before)
     const position = this.appendVersion(known, value)
     this.changes.push(position)
-    versions.date(position, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
+    versions.setRevisions(position, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
     if (changes > 0) return versions.lease(before)
     this.keys.changed(known, 1, next)
     return 0n
@@ -241,7 +241,7 @@ export class History {
     this.keys.changed(key, -1, this.last + 1)
     const position = this.appendVersion(key, EMPTY_BYTES)
     this.changes.push(position)
-    this.versions.date(position, 0, this.last + 1, 0, 0n)
+    this.versions.setRevisions(position, 0, this.last + 1, 0, 0n)
   }
 
   private newKey(key: string): Key {
@@ -285,7 +285,7 @@ export class History {
   }
 
   changeOf(position: VersionPosition): KeyRevision {
-    return { now: this.valueOf(position), before: this.existing(this.versions.before(position)) }
+    return { now: this.valueOf(position), before: this.existing(this.versions.previous(position)) }
   }
 
   /** The changes of a revision that is not compacted. */
@@ -361,7 +361,7 @@ export class History {
   /** Drops a key's versions before `position`, and `position` itself if it is a deletion before the compacted revision. */
   private freeVersions(position: VersionPosition, isOlder: boolean): void {
     const { versions } = this
-    for (let old = versions.before(position); old !== NO_POSITION; old = versions.before(position)) {
+    for (let old = versions.previous(position); old !== NO_POSITION; old = versions.previous(position)) {
       this.pastBytes -= versions.valueBytes(old)
       versions.drop(old)
     }
@@ -415,7 +415,7 @@ export class History {
   private positionsOf({ latest }: Key, last: number, compacted: number): VersionPosition[] {
     const { versions } = this
     const positions: VersionPosition[] = []
-    for (let position = latest; position !== NO_POSITION; position = versions.before(position)) {
+    for (let position = latest; position !== NO_POSITION; position = versions.previous(position)) {
       const modified = versions.modified(position)
       if (modified <= last && (modified >= compacted || versions.changes(position) > 0))
         positions.push(position)
@@ -466,7 +466,7 @@ export class History {
     const before = key.latest
     this.loaded = key
     this.appendVersion(key, now.value)
-    versions.date(
+    versions.setRevisions(
       key.latest,
       Number(now.createRevision),
       Number(now.modRevision),

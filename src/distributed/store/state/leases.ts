@@ -157,7 +157,7 @@ export class LeaseTable implements LeaseRegistry {
   }
 
   /** Records changes made under a lease that has a savepoint. */
-  note(lease: bigint, changes: readonly KeyRevision[]): void {
+  recordUndo(lease: bigint, changes: readonly KeyRevision[]): void {
     const undo = (this.leases.get(lease)!.undo ??= new Map())
     for (const { now, before } of changes)
       if (!undo.has(now.key)) this.claim(lease, undo, now.key, before && owned(before))
@@ -223,7 +223,7 @@ export class LeaseTable implements LeaseRegistry {
   }
 
   /** The IDs of all leases except client sessions (leases that hold a client's cached replies). */
-  get plain(): bigint[] {
+  get nonSessionIds(): bigint[] {
     return Array.from(this.leases.values())
       .filter(({ session }) => session === null)
       .map(({ grant }) => grant.lease)

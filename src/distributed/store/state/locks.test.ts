@@ -35,7 +35,7 @@ it.each(seedsOf(4))('locks conflict as in a plain scan, seed %i', seed => {
     const meets = [...held.values()].some(
       other => overlap([...reads, ...writes], other.writes) || overlap(writes, other.reads),
     )
-    expect(locks.meets(asked)).toBe(meets)
+    expect(locks.conflictsWith(asked)).toBe(meets)
     answers.add(meets)
   }
   expect(answers.size).toBe(2)

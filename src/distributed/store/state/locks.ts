@@ -66,7 +66,7 @@ export class Locks {
   }
 
   /** Whether `txn` conflicts with a prepared transaction: both use the same key, and at least one of them writes it. */
-  meets(txn: Txn): boolean {
+  conflictsWith(txn: Txn): boolean {
     if (this.held.size === 0) return false
     const { reads, writes } = accessOf(txn)
     const { index } = this

@@ -158,7 +158,7 @@ export class Queues {
   }
 
   /** Answers an entry that asks for its turn. */
-  answer(requester: LeaseEntry): TxnResult {
+  replyTo(requester: LeaseEntry): TxnResult {
     const { history } = this
     const own = history.get(requester.key)
     if (own?.createRevision !== requester.number || !isQueued(own) || this.displaced.has(own.lease))

@@ -14,7 +14,7 @@ interface RangeNode {
   /** Random, and no lower than those below it. That keeps the tree shallow. */
   readonly priority: number
   /** The last end of this node and those below it. */
-  reach: End
+  maxEnd: End
   left: Tree
   right: Tree
 }
@@ -26,7 +26,7 @@ export class RangeIndex {
 
   /** @param id - must be unique */
   add(id: number, key: string, end: End): void {
-    const node = { id, key, end, priority: this.random.int32(), reach: end, left: null, right: null }
+    const node = { id, key, end, priority: this.random.int32(), maxEnd: end, left: null, right: null }
     const [before, after] = split(this.root, key, id)
     this.root = join(join(before, node), after)
   }
@@ -47,7 +47,7 @@ export class RangeIndex {
 const isBefore = (key: string, end: End): boolean => end === null || key < end
 
 function collect(tree: Tree, key: string, end: End, ids: number[]): void {
-  for (let node = tree; node !== null && isBefore(key, node.reach); node = node.right) {
+  for (let node = tree; node !== null && isBefore(key, node.maxEnd); node = node.right) {
     collect(node.left, key, end, ids)
     if (!isBefore(node.key, end)) return
     if (isBefore(key, node.end)) ids.push(node.id)
@@ -55,12 +55,12 @@ function collect(tree: Tree, key: string, end: End, ids: number[]): void {
 }
 
 const maxEndWith = (end: End, tree: Tree): End =>
-  tree !== null && end !== null && isBefore(end, tree.reach) ? tree.reach : end
+  tree !== null && end !== null && isBefore(end, tree.maxEnd) ? tree.maxEnd : end
 
 function withChildren(node: RangeNode, left: Tree, right: Tree): RangeNode {
   node.left = left
   node.right = right
-  node.reach = maxEndWith(maxEndWith(node.end, left), right)
+  node.maxEnd = maxEndWith(maxEndWith(node.end, left), right)
   return node
 }
 

@@ -35,7 +35,7 @@ export interface SavedState extends SavedHead {
   readonly committed: readonly Commit[]
   readonly decided: readonly DecisionRecord[]
   readonly sites: readonly SiteState[]
-  readonly people: SavedAuth
+  readonly auth: SavedAuth
 }
 
 /**
@@ -61,7 +61,7 @@ function* beforeValues(saved: SavedState, members: Uint8Array | null): Generator
   if (members !== null) yield { kind: PartKind.MEMBERS, members }
   if (predecessors.length > 0) yield { kind: PartKind.SAVED_PREDECESSORS, predecessors }
   // Older versions can still read the snapshot of a store that never had users.
-  if (saved.people.revision > 0n) yield { kind: PartKind.SAVED_AUTH, auth: saved.people }
+  if (saved.auth.revision > 0n) yield { kind: PartKind.SAVED_AUTH, auth: saved.auth }
   for (const leases of batches(splitLeases(saved.leases), weightOfLease))
     yield { kind: PartKind.LEASES, leases }
   for (const settled of batches(saved.settled, () => RECORD_BYTES)) yield { kind: PartKind.SETTLED, settled }

@@ -110,9 +110,11 @@ export class StoreState {
 
   /** Answers a transaction that changes nothing. @throws StoreRefusal */
   read(txn: Txn): TxnResult {
-    refuseIf(this.locks.meets(txn), 'locked')
+    refuseIf(this.locks.conflictsWith(txn), 'locked')
     const requester = parseTurnQuery(txn)
-    return requester === null ? execute(this.history, this.leases, txn) : this.leases.queues.answer(requester)
+    return requester === null
+      ? execute(this.history, this.leases, txn)
+      : this.leases.queues.replyTo(requester)
   }
 
   private change({ txn, holder, request }: Change): ApplyResult {
@@ -120,7 +122,7 @@ export class StoreState {
     const before = request === null ? null : this.leases.cachedReply(request)
     if (before !== null) return { revision: before.revision, txn: before.result, hasChanged: false }
     if (holder !== null) this.leases.check(holder)
-    refuseIf(this.locks.meets(txn), 'locked')
+    refuseIf(this.locks.conflictsWith(txn), 'locked')
     const applied = this.commitRevision(execute(this.history, this.leases, txn, holder?.lease), holder?.lease)
     if (holder !== null) this.recordUndo(holder.lease, applied)
     if (request !== null) this.leases.cacheReply(request, this.history.last, applied.txn!)
@@ -133,13 +135,13 @@ export class StoreState {
    */
   check({ txn, holder }: Change): void {
     if (holder !== null) this.leases.check(holder)
-    refuseIf(this.locks.meets(txn), 'locked')
+    refuseIf(this.locks.conflictsWith(txn), 'locked')
     checkPart(this.history, this.leases, txn, holder?.lease ?? 0n)
   }
 
   private recordUndo(lease: bigint, { revision, hasChanged }: ApplyResult): void {
     if (hasChanged && this.leases.hasSavepoint(lease))
-      this.leases.note(lease, this.history.changesAt(revision))
+      this.leases.recordUndo(lease, this.history.changesAt(revision))
   }
 
   private prepare(prepare: Prepare): ApplyResult {
@@ -313,7 +315,7 @@ export class StoreState {
       committed: [...this.committed.values()],
       decided: this.decisions.all(),
       sites: [...this.sites.values()],
-      people: this.people.saved,
+      auth: this.people.saved,
     }
   }
 }

@@ -81,7 +81,13 @@ export class Versions {
   }
 
   /** @param changes - 0 for a deletion */
-  date(position: VersionPosition, created: number, modified: number, changes: number, lease: bigint): void {
+  setRevisions(
+    position: VersionPosition,
+    created: number,
+    modified: number,
+    changes: number,
+    lease: bigint,
+  ): void {
     const { numbers, leases } = this.pageOf(position)
     const word = position & OFFSET_MASK
     numbers[word + CREATED] = created
@@ -144,7 +150,7 @@ export class Versions {
     return this.pageOf(position).leases[(position & OFFSET_MASK) + LEASE]!
   }
 
-  before(position: VersionPosition): VersionPosition {
+  previous(position: VersionPosition): VersionPosition {
     return this.pageOf(position).numbers[(position & OFFSET_MASK) + PREVIOUS]!
   }
 
@@ -176,7 +182,7 @@ export class Versions {
 
   /** Drops a version, and links its neighbours to each other. */
   drop(position: VersionPosition): void {
-    const [before, after] = [this.before(position), this.next(position)]
+    const [before, after] = [this.previous(position), this.next(position)]
     if (before !== NO_POSITION) this.setNext(before, after)
     if (after !== NO_POSITION) this.setPrevious(after, before)
     const number = position >>> PAGE_BITS
@@ -221,8 +227,8 @@ export class Versions {
 
   private move(from: VersionPosition): VersionPosition {
     const after = this.next(from)
-    const to = this.add(this.owner(from), this.value(from), this.before(from))
-    this.date(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))
+    const to = this.add(this.owner(from), this.value(from), this.previous(from))
+    this.setRevisions(to, this.created(from), this.modified(from), this.changes(from), this.lease(from))
     this.setNext(to, after)
     if (after !== NO_POSITION) this.setPrevious(after, to)
     // Unlink the old copy: its neighbours now point to the new one.

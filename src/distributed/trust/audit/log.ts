@@ -50,7 +50,7 @@ export interface AuditHead {
 
 interface PendingEntry {
   readonly action: AuditAction
-  readonly asker: AuditAsker
+  readonly requester: AuditAsker
   readonly resolve: (number: number) => void
   readonly reject: (error: unknown) => void
 }
@@ -105,7 +105,7 @@ export class AuditLog implements Audit {
     return this.isStillFull?.() === true
   }
 
-  record(action: AuditAction, asker = this.self): Promise<number> {
+  record(action: AuditAction, requester = this.self): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the audit log is closed: the node ends')
       if ((JSON.stringify(action.detail) ?? '').length > DETAIL_BYTES_MAX)
@@ -113,7 +113,7 @@ export class AuditLog implements Audit {
           'ERR_MSG_TOO_LONG',
           `the detail of ${action.action} is too long for the audit log`,
         )
-      const entry = { action, asker, resolve, reject }
+      const entry = { action, requester, resolve, reject }
       if (this.waiting.length >= WAITING_MAX)
         return this.failEntries([entry], new StackError('ERR_BUSY', 'its disk is too slow'))
       this.waiting.push(entry)
@@ -155,7 +155,7 @@ export class AuditLog implements Audit {
     const firstTaken = batch.head.number + 1
     do {
       taken.push(this.waiting.shift()!)
-      this.add(batch, taken.at(-1)!.action, taken.at(-1)!.asker)
+      this.add(batch, taken.at(-1)!.action, taken.at(-1)!.requester)
     } while (this.waiting.length > 0 && taken.length < BATCH_ENTRIES_MAX && batch.text.length < BATCH_BYTES)
     await files.append(Buffer.from(batch.text), isNewFile ? first : null)
     this.head = batch.head

@@ -51,7 +51,7 @@ export interface AuditVerifyOptions {
   readonly head?: KnownHead | undefined
   readonly revocations?: readonly RevocationList[]
   /** True if the files claim to be all that the node keeps. Missing old files are a fault then. */
-  readonly isWhole: boolean
+  readonly isComplete: boolean
 }
 
 export interface AuditReport {
@@ -76,7 +76,7 @@ export interface AuditReport {
 }
 
 export interface AuditLine {
-  readonly place: string
+  readonly location: string
   readonly parsed: ParsedEntry | null
 }
 
@@ -89,7 +89,7 @@ export function* linesOfCopy(files: readonly AuditCopyFile[]): Generator<AuditLi
     tornBytes = bytes.length - length
     let number = 0
     for (const line of linesIn(bytes.subarray(0, length)))
-      yield { place: `${name}:${++number}`, parsed: parseEntry(line) }
+      yield { location: `${name}:${++number}`, parsed: parseEntry(line) }
   }
   return tornBytes
 }
@@ -141,7 +141,7 @@ class Verifier {
     for (let next = this.lines.next(); ; next = this.lines.next()) {
       if (next.done && report.first > 0) this.checkLists()
       if (next.done) return { ...report, tornBytes: next.value, fault: this.checkEnds() }
-      const { place: location, parsed } = next.value
+      const { location, parsed } = next.value
       const entry = this.expected ?? parsed?.entry.number ?? 1
       const problem =
         parsed === null
@@ -287,7 +287,7 @@ class Verifier {
 
   private checkEnds(): AuditFault | null {
     const { first, head } = this.report
-    const { isWhole: isComplete, head: known } = this.options
+    const { isComplete, head: known } = this.options
     const fault = (kind: AuditFault['kind'], entry: number, text: string): AuditFault => ({
       kind,
       entry,

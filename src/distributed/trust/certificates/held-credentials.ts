@@ -278,7 +278,7 @@ export class HeldCredentials implements Credentials {
   }
 
   private reverify(chain: readonly Uint8Array[]): VerifiedChain {
-    const path = this.offered.pathOf(chain, this.rootCertificates, this.wallMs())
+    const path = this.offered.buildPath(chain, this.rootCertificates, this.wallMs())
     const identity = { ...identityOf(path[0]!), untilMs: Math.min(...path.map(({ untilMs }) => untilMs)) }
     this.paths.set(identity.groups, path)
     return { path, identity }

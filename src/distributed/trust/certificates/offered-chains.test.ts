@@ -15,7 +15,8 @@ it("stops decoding a stranger's certificates that follow a copy of a trusted cha
   const marked = Buffer.from(padding)
   marked[marked.lastIndexOf(ALGORITHM) + ALGORITHM.length - 1] = 3
   const chains = new OfferedChains()
-  const pathWith = (last: Uint8Array, nowMs: number) => chains.pathOf([...copied, last], ca.root.chain, nowMs)
+  const pathWith = (last: Uint8Array, nowMs: number) =>
+    chains.buildPath([...copied, last], ca.root.chain, nowMs)
   for (let bytes = 0; bytes <= EXPLAINED_BYTES_MAX; bytes += padding.length) pathWith(padding, NOW_MS)
   expect(pathWith(marked, NOW_MS)).toHaveLength(3)
   expect(() => pathWith(marked, NOW_MS + 1_000)).toThrow(/two different signature algorithms/)

@@ -17,7 +17,7 @@ export class OfferedChains {
   private refusedBytes = 0
 
   /** @throws CertificateError */
-  pathOf(offered: readonly Uint8Array[], roots: readonly Certificate[], nowMs: number): CertificatePath {
+  buildPath(offered: readonly Uint8Array[], roots: readonly Certificate[], nowMs: number): CertificatePath {
     const bytes = chainBytes(offered)
     if (bytes > CHAIN_BYTES_MAX) throw certificateError('too-large', CHAIN_BYTES_MAX)
     const second = Math.floor(nowMs / 1_000)

@@ -42,7 +42,7 @@ const EVIDENCE: Readonly<Record<AuditProof, string>> = {
   node: 'acts of the node itself',
 }
 
-function readLogCopy({ args }: Invocation): { files: AuditCopyFile[]; isWhole: boolean } {
+function readLogCopy({ args }: Invocation): { files: AuditCopyFile[]; isComplete: boolean } {
   const given = args.list('LOG')
   const isComplete = statSync(given[0]!, { throwIfNoEntry: false })?.isDirectory() === true
   if (isComplete && given.length > 1)
@@ -61,7 +61,7 @@ function readLogCopy({ args }: Invocation): { files: AuditCopyFile[]; isWhole: b
     name: basename(path),
     read: () => readFileBytes(path, { maxBytes: AUDIT_FILE_BYTES_MAX }),
   }))
-  return { files, isWhole: isComplete }
+  return { files, isComplete }
 }
 
 function formatEntry({ number, time, by, proof, action, detail = {} }: AuditEntry): string {
@@ -80,7 +80,7 @@ export const auditShow: CommandRun = async invocation => {
   }
   let retained: AuditEntry[] = []
   let count = 0
-  for (const { place: location, parsed } of linesOfCopy(readLogCopy(invocation).files)) {
+  for (const { location, parsed } of linesOfCopy(readLogCopy(invocation).files)) {
     if (++count % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal })
     if (parsed === null) out.warn(`${location} is not an entry; run "putnext audit verify"`)
     const entry = parsed?.entry
@@ -149,13 +149,13 @@ export const auditVerify: CommandRun = async invocation => {
   const [root, head] = [args.string('root'), args.string('head')]
   if (root === undefined)
     throw new UsageError('the root certificate is missing', 'give one that you trust: --root root.crt')
-  const { files, isWhole: isComplete } = readLogCopy(invocation)
+  const { files, isComplete } = readLogCopy(invocation)
   const known = head === undefined ? undefined : parseHead(head)
   const revocations = args.strings('revoked').flatMap(file => parseRevocationLists(readPemOrDer(file), file))
   const report = verifyAudit(files, {
     roots: readCertificates(root),
     head: known,
-    isWhole: isComplete,
+    isComplete,
     revocations,
   })
   out.report(report, formatReport(report, known))

@@ -21,7 +21,7 @@ export interface FarmCosts {
   /** Rate of the balancer's link in each direction, in bits per second. */
   readonly linkBits: number
   /** Reply size in bytes. Must fit in one packet. */
-  readonly answerBytes: number
+  readonly replyBytes: number
 }
 
 /** On Linux Ethernet interfaces a packet costs a node about 3 µs, 2 of them in the kernel. */
@@ -29,7 +29,7 @@ export const FARM_COSTS: FarmCosts = {
   requestUs: 400,
   packetUs: 3,
   linkBits: 1_000_000_000,
-  answerBytes: 1_200,
+  replyBytes: 1_200,
 }
 
 /** Possible bottlenecks of a farm. */
@@ -40,7 +40,7 @@ export interface Capacity {
   readonly servers: number
   readonly requestsPerSecond: number
   /** Utilization of each part, from 0 to 1. For the servers it is the mean. */
-  readonly busy: Readonly<Record<Resource, number>>
+  readonly utilization: Readonly<Record<Resource, number>>
   /** The busiest part. */
   readonly bottleneck: Resource
 }
@@ -117,8 +117,8 @@ class CapacityFarm {
       const link = mode === 'direct' ? { silent: [`${VIRTUAL}/32`] } : {}
       const node = await farm.add(`s${number}`, address, { link })
       const server = new RpcServer(node)
-      const { answerBytes, requestUs } = this.costs
-      const reply = XdrOpaque.of(new Uint8Array(answerBytes))
+      const { replyBytes, requestUs } = this.costs
+      const reply = XdrOpaque.of(new Uint8Array(replyBytes))
       const { processor } = world.machine(node.name)
       const { program, version } = BLOB_CALL
       const handler = rpcHandler(BLOB_CALL, async () => {
@@ -143,7 +143,7 @@ class CapacityFarm {
     let isStopped = false
     const ask = async (client: RpcClient): Promise<void> => {
       while (!isStopped) {
-        const reply = await client.call(BLOB_CALL, this.costs.answerBytes)
+        const reply = await client.call(BLOB_CALL, this.costs.replyBytes)
         reply.free()
         replies++
       }
@@ -163,10 +163,10 @@ class CapacityFarm {
     isStopped = true
     await world.until(Promise.all(clientLoops))
     const share = (part: Resource): number => (after[part] - before[part]) / (1_000 * COUNT_MS)
-    const busy = { servers: share('servers'), link: share('link'), balancer: share('balancer') }
-    const bottleneck = RESOURCES.reduce((most, part) => (busy[part] > busy[most] ? part : most))
+    const utilization = { servers: share('servers'), link: share('link'), balancer: share('balancer') }
+    const bottleneck = RESOURCES.reduce((most, part) => (utilization[part] > utilization[most] ? part : most))
     const requestsPerSecond = ((after.answers - before.answers) * 1_000) / COUNT_MS
-    return { servers: this.servers.length, requestsPerSecond, busy, bottleneck }
+    return { servers: this.servers.length, requestsPerSecond, utilization, bottleneck }
   }
 
   /** Busy time of each part, in microseconds. */

@@ -51,24 +51,26 @@ export async function measureGrowth(
   return { report: { name: 'capacity', title: formatTitle(FARM_COSTS), arms, ratios: [] }, requirements }
 }
 
-const formatTitle = ({ requestUs, linkBits, packetUs, answerBytes }: FarmCosts): string =>
-  `virtual time; a server works ${requestUs} µs for a request, the balancer ${packetUs} µs for a packet; its link has ${linkBits / 1e9} Gbit/s, an answer ${answerBytes.toLocaleString('en')} bytes`
+const formatTitle = ({ requestUs, linkBits, packetUs, replyBytes }: FarmCosts): string =>
+  `virtual time; a server works ${requestUs} µs for a request, the balancer ${packetUs} µs for a packet; its link has ${linkBits / 1e9} Gbit/s, an answer ${replyBytes.toLocaleString('en')} bytes`
 
 /** The worst fraction of linear scaling, over all farm sizes at which neither link nor balancer is saturated. */
 export function minGrowth(found: readonly Capacity[]): number {
   const [first] = found
   const each = first!.requestsPerSecond / first!.servers
-  const own = found.filter(({ busy }) => busy.link < SATURATED && busy.balancer < SATURATED)
+  const own = found.filter(
+    ({ utilization }) => utilization.link < SATURATED && utilization.balancer < SATURATED,
+  )
   return Math.min(...own.map(({ requestsPerSecond, servers }) => requestsPerSecond / (servers * each)))
 }
 
 function armReport(
   mode: FarmMode,
-  { bottleneck, busy, requestsPerSecond, servers }: Capacity,
+  { bottleneck, utilization, requestsPerSecond, servers }: Capacity,
 ): ScenarioReport['arms'][number] {
   const shares = RESOURCES.map(part => [
     `busy: ${part}, %`,
-    summarizeSamples([Math.min(100, 100 * busy[part])]),
+    summarizeSamples([Math.min(100, 100 * utilization[part])]),
   ])
   return {
     name: `${mode}${servers}`,

@@ -26,14 +26,14 @@ describe('bench/farm', () => {
     expect(minGrowth(found)).toBeGreaterThan(0.95)
     expect(found[0]!.requestsPerSecond).toBeCloseTo(1_000_000 / FARM_COSTS.requestUs, -2)
     const last = found.at(-1)!
-    expect(last.busy[part]).toBeGreaterThan(0.95)
-    if (part !== 'servers') expect(last.busy.servers).toBeLessThan(0.9)
+    expect(last.utilization[part]).toBeGreaterThan(0.95)
+    if (part !== 'servers') expect(last.utilization.servers).toBeLessThan(0.9)
   })
 
   it('growth is judged at each size until something else is full, also where the servers are not busiest', () => {
     const at = (servers: number, requestsPerSecond: number, link: number): Capacity => ({
       ...{ servers, requestsPerSecond, bottleneck: link > 0.8 ? 'link' : 'servers' },
-      busy: { servers: 0.8, link, balancer: 0.1 },
+      utilization: { servers: 0.8, link, balancer: 0.1 },
     })
     expect(minGrowth([at(1, 100, 0.1), at(8, 640, 0.85), at(16, 800, 1)])).toBe(0.8)
     expect(minGrowth([at(1, 100, 0.1), at(8, 800, 0.85), at(16, 800, 1)])).toBe(1)

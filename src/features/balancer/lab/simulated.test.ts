@@ -17,7 +17,7 @@ links: [client -- front, front -- server]
 events:
   - at 3s: call client front at=10.5.0.100
 `
-  const simulation = await startSimulation(parseLab('nat.yaml', text), { say() {} })
+  const simulation = await startSimulation(parseLab('nat.yaml', text), { log() {} })
   await simulation.runTo(5_500)
   expect((await simulation.end()).traffic).toMatchObject([{ sent: 3, answered: 3 }])
 })
@@ -26,7 +26,7 @@ it.each(['true', '[null]', '{address: [1]}', '{address: x}'])(
   'balancer: %s is a mistake of the file',
   async farm => {
     const text = `{version: 1, name: l, mode: sim, nodes: {a: {services: {balancer: ${farm}}}, b: }, links: [a -- b]}`
-    const start = async () => startSimulation(parseLab('l.yaml', text), { say() {} })
+    const start = async () => startSimulation(parseLab('l.yaml', text), { log() {} })
     await expect(start()).rejects.toMatchObject({ code: 'ERR_BAD_CONFIG' })
   },
 )

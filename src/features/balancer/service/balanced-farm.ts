@@ -196,7 +196,7 @@ export class BalancedFarm {
       this.backends = before
       throw error
     }
-    if (this.backends.some(({ condition }) => condition === 'checking')) this.checkAll()
+    if (this.backends.some(({ health }) => health === 'checking')) this.checkAll()
   }
 
   private apply(): void {
@@ -215,7 +215,7 @@ export class BalancedFarm {
     if (this.deregistered.size > 0) this.dropDeregistered()
     // A registration also ends if its instance dies. Only a check separates that from a drain, even with `check: none`.
     const due = this.backends.filter(
-      each => check.kind !== 'none' || this.deregistered.has(keyOf(each)) || each.condition === 'ill',
+      each => check.kind !== 'none' || this.deregistered.has(keyOf(each)) || each.health === 'ill',
     )
     if (check.kind === 'none' && due.length === 0) return
     const { clock, timers } = this.host.runtime
@@ -253,7 +253,7 @@ export class BalancedFarm {
   private async suspect(address: string, port: number): Promise<void> {
     const { check, ports, protocol } = this.config
     const backend = this.backends.find(each => sameBackend(each, { address, port }))
-    if (backend?.condition !== 'well' || backend.isDoubted || check.kind === 'none') return
+    if (backend?.health !== 'well' || backend.isSuspect || check.kind === 'none') return
     const key = keyOf(backend)
     if (this.suspected.has(key)) return
     this.suspected.add(key)
@@ -266,7 +266,7 @@ export class BalancedFarm {
     this.suspected.delete(key)
     const index = this.backends.findIndex(each => sameBackend(each, backend))
     if (finding === 'well' || this.isClosed || index < 0) return
-    this.backends = this.backends.with(index, { ...this.backends[index]!, isDoubted: true })
+    this.backends = this.backends.with(index, { ...this.backends[index]!, isSuspect: true })
     this.apply()
   }
 
@@ -275,19 +275,16 @@ export class BalancedFarm {
     const before = this.backends[index]
     if (before === undefined) return
     const usesSlowStart =
-      before.condition === 'ill' &&
-      canOthersCarryLoad(this.backends, before, this.now, this.config.slowStartMs)
+      before.health === 'ill' && canOthersCarryLoad(this.backends, before, this.now, this.config.slowStartMs)
     const backend = applyCheckResult(before, finding, this.now, LIMITS, usesSlowStart)
     this.backends = this.backends.with(index, backend)
-    const isLost = backend.condition === 'ill' && backend.wasSilent && !before.wasSilent
-    if (backend.condition === before.condition && backend.isDoubted === before.isDoubted && !isLost) return
+    const isLost = backend.health === 'ill' && backend.hasTimedOut && !before.hasTimedOut
+    if (backend.health === before.health && backend.isSuspect === before.isSuspect && !isLost) return
     this.apply()
-    if (backend.condition === before.condition) return
-    const serving = this.backends.filter(
-      ({ condition, isLeaving }) => condition === 'well' && !isLeaving,
-    ).length
+    if (backend.health === before.health) return
+    const serving = this.backends.filter(({ health, isLeaving }) => health === 'well' && !isLeaving).length
     const isGood = finding === 'well'
-    if (backend.condition !== 'ill' && before.condition !== 'ill') return
+    if (backend.health !== 'ill' && before.health !== 'ill') return
     const { runtime } = this.host
     const left = `${serving} of ${this.backends.length} serve`
     const change = isGood ? 'answers again' : 'does not answer'
@@ -391,8 +388,8 @@ export class BalancedFarm {
         isMute = false,
         requests = null,
       } = views.find(each => sameBackend(each, backend)) ?? {}
-      const { condition, isDoubted, isLeaving, weight } = backend
-      const state = condition === 'ill' ? 'ill' : isLeaving ? 'leaving' : isDoubted ? 'silent' : condition
+      const { health, isSuspect, isLeaving, weight } = backend
+      const state = health === 'ill' ? 'ill' : isLeaving ? 'leaving' : isSuspect ? 'silent' : health
       return {
         address: backend.address,
         port: backend.port,

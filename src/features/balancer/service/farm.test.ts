@@ -14,7 +14,7 @@ function find(
   let all = [...backends]
   for (let i = 0; i < LIMITS.fall; i++) {
     const before = all[index]!
-    const beginsSlowly = before.condition === 'ill' && canOthersCarryLoad(all, before, now, SLOW_START_MS)
+    const beginsSlowly = before.health === 'ill' && canOthersCarryLoad(all, before, now, SLOW_START_MS)
     all = all.with(index, applyCheckResult(before, finding, now, LIMITS, beginsSlowly))
   }
   return all

@@ -20,19 +20,19 @@ export interface BackendConfig {
 }
 
 export interface Backend extends BackendConfig {
-  readonly condition: BackendHealth
+  readonly health: BackendHealth
   /** When the backend's slow start began; -1 if it has its full share. */
   readonly startedAt: number
   /** When the backend last became healthy again; -Infinity if it never had to recover. */
   readonly recoveredAt: number
   /** Number of consecutive checks that contradicted {@link condition}. */
-  readonly against: number
+  readonly streak: number
   /** Whether the backend passed its last health check, but has failed to answer after that check. */
-  readonly isDoubted: boolean
+  readonly isSuspect: boolean
   /**
    * Whether a check timed out since the backend was last healthy. If so, once unhealthy, its connections count as lost.
    */
-  readonly wasSilent: boolean
+  readonly hasTimedOut: boolean
 }
 
 export interface HealthLimits {
@@ -62,12 +62,12 @@ export function withConfigs(
     if (known !== undefined) return { ...known, ...config }
     return {
       ...config,
-      condition: isChecked ? 'checking' : 'well',
+      health: isChecked ? 'checking' : 'well',
       startedAt: -1,
       recoveredAt: Number.NEGATIVE_INFINITY,
-      against: 0,
-      isDoubted: false,
-      wasSilent: false,
+      streak: 0,
+      isSuspect: false,
+      hasTimedOut: false,
     }
   })
 }
@@ -80,26 +80,26 @@ export function applyCheckResult(
   { fall, rise }: HealthLimits,
   usesSlowStart: boolean,
 ): Backend {
-  const { condition } = backend
+  const { health } = backend
   const isHealthy = finding === 'well'
-  const wasUnresponsive = finding === 'silent' || (backend.wasSilent && !(isHealthy && condition === 'well'))
-  if ((condition === 'well') === isHealthy && condition !== 'checking')
-    return { ...backend, against: 0, isDoubted: false, wasSilent: wasUnresponsive }
-  const against = backend.against + 1
-  const limit = condition === 'checking' ? 1 : isHealthy ? rise : fall
-  if (against < limit) return { ...backend, against, wasSilent: wasUnresponsive }
+  const wasUnresponsive = finding === 'silent' || (backend.hasTimedOut && !(isHealthy && health === 'well'))
+  if ((health === 'well') === isHealthy && health !== 'checking')
+    return { ...backend, streak: 0, isSuspect: false, hasTimedOut: wasUnresponsive }
+  const streak = backend.streak + 1
+  const limit = health === 'checking' ? 1 : isHealthy ? rise : fall
+  if (streak < limit) return { ...backend, streak, hasTimedOut: wasUnresponsive }
   return {
     ...backend,
-    condition: isHealthy ? 'well' : 'ill',
+    health: isHealthy ? 'well' : 'ill',
     startedAt: isHealthy && usesSlowStart ? now : -1,
-    recoveredAt: condition === 'ill' ? now : Number.NEGATIVE_INFINITY,
-    against: 0,
-    isDoubted: false,
-    wasSilent: wasUnresponsive && !isHealthy,
+    recoveredAt: health === 'ill' ? now : Number.NEGATIVE_INFINITY,
+    streak: 0,
+    isSuspect: false,
+    hasTimedOut: wasUnresponsive && !isHealthy,
   }
 }
 
-const mayServe = ({ condition, isLeaving }: Backend): boolean => condition === 'well' && !isLeaving
+const mayServe = ({ health, isLeaving }: Backend): boolean => health === 'well' && !isLeaving
 
 /**
  * Whether enough other backends can carry the load while `beginner` starts slowly. Otherwise, when a whole farm
@@ -149,15 +149,15 @@ export function activeMembers(
   const isActive = (backend: Backend): boolean =>
     isSpareTime ? backend.weight === 0 : backend.weight > 0 && backend.priority === priority
   // If all backends seem unresponsive, keep using them: the fault is more likely ours.
-  const someAreSure = serving.some(each => isActive(each) && !each.isDoubted)
+  const someAreSure = serving.some(each => isActive(each) && !each.isSuspect)
   return backends.map(backend => {
-    const isDoubted = backend.isDoubted && someAreSure
+    const isDoubted = backend.isSuspect && someAreSure
     return {
       address: backend.address,
       port: backend.port,
       weight: isActive(backend) ? backend.weight || 1 : 0,
       share: isDoubted ? 0 : slowStartShare(backend, now, slowStartMs),
-      isDead: backend.condition === 'ill' && backend.wasSilent,
+      isDead: backend.health === 'ill' && backend.hasTimedOut,
       isDoubted,
     }
   })

@@ -95,7 +95,7 @@ export class HandOver {
         problem === null
           ? onEvent('info', 'farm.healthy', `can serve ${addresses.join(', ')} again`)
           : onEvent('warn', options.problem() === null ? 'farm.no-store' : 'farm.link', problem),
-      onTrouble: ({ message }) => {
+      onError: ({ message }) => {
         onEvent('warn', 'farm.no-store', `no turn to serve ${addresses.join(', ')}: ${message}`)
         return RETRY_MS
       },

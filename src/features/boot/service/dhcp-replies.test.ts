@@ -32,7 +32,12 @@ function serverWith(options: object = { dhcp: [LAN, FAR], machines: MACHINES }, 
     port: 6980,
     warn: (event: string) => void warnings.push(event),
   }
-  const arrival = { own: [parseWordPrefix('10.0.0.1/24')!], isBroadcast: true, isForProxy: false, nowMs: 0 }
+  const arrival = {
+    addresses: [parseWordPrefix('10.0.0.1/24')!],
+    isBroadcast: true,
+    isForProxy: false,
+    nowMs: 0,
+  }
   const ask = (raw: RawDhcp, more: object = {}) => {
     const message = readClientMessage(dhcpRequest(raw))!
     const reply = replyTo(setup, message, { ...arrival, ...more })
@@ -60,7 +65,7 @@ describe('boot: a DHCP server', () => {
 
   function withTwoSubnets(machines: object, saved?: string) {
     const server = serverWith({ dhcp: [LAN, { ...FAR, pool: '10.9.0.1-10.9.0.2' }], machines }, saved)
-    server.arrival.own.push(parseWordPrefix('10.9.0.1/24')!)
+    server.arrival.addresses.push(parseWordPrefix('10.9.0.1/24')!)
     return server
   }
 

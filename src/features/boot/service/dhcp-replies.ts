@@ -44,7 +44,7 @@ export interface DhcpSetup {
 /** The circumstances of a message. */
 export interface DhcpArrival {
   /** The addresses of the link on which it arrived; at least one. */
-  readonly own: readonly WordPrefix[]
+  readonly addresses: readonly WordPrefix[]
   readonly isBroadcast: boolean
   /** True if the message came to port 4011. */
   readonly isForProxy: boolean
@@ -74,8 +74,12 @@ function bootFileOf(
 const wantsUrl = ({ options }: ClientMessage): boolean =>
   options.get(OPTION.wanted)?.includes(DHCP_BOOT_URL) === true
 
-function proxyReply(setup: DhcpSetup, message: ClientMessage, { own, isForProxy }: DhcpArrival): DhcpOutcome {
-  const server = (own.find(one => isInNetwork(one, message.client)) ?? own[0]!).address
+function proxyReply(
+  setup: DhcpSetup,
+  message: ClientMessage,
+  { addresses, isForProxy }: DhcpArrival,
+): DhcpOutcome {
+  const server = (addresses.find(one => isInNetwork(one, message.client)) ?? addresses[0]!).address
   const url = textOption(DHCP_BOOT_URL, bootUrl(server, setup.port))
   if (message.loader === null)
     return message.type === DHCP_INFORM && wantsUrl(message)
@@ -97,7 +101,7 @@ function proxyReply(setup: DhcpSetup, message: ClientMessage, { own, isForProxy 
 function subnetsFor(
   { subnets }: DhcpSetup,
   { relay, client, mac }: ClientMessage,
-  { own, isBroadcast, nowMs }: DhcpArrival,
+  { addresses: own, isBroadcast, nowMs }: DhcpArrival,
 ): SubnetLeases[] {
   const addresses = own.map(one => one.address)
   const witnesses = relay !== 0 ? [relay] : client !== 0 && !isBroadcast ? [client] : addresses
@@ -107,8 +111,8 @@ function subnetsFor(
   return fixedSubnet ? [fixedSubnet] : all.sort((a, b) => Number(b.hasClient(mac)) - Number(a.hasClient(mac)))
 }
 
-const serverAddressIn = ({ prefix }: SubnetLeases, { own }: DhcpArrival): number =>
-  (own.find(one => isInNetwork(prefix, one.address)) ?? own[0]!).address
+const serverAddressIn = ({ prefix }: SubnetLeases, { addresses }: DhcpArrival): number =>
+  (addresses.find(one => isInNetwork(prefix, one.address)) ?? addresses[0]!).address
 
 /** RFC 2131 §4.3.1: the address comes from any subnet of the client's link. */
 function offerReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArrival): DhcpOutcome {
@@ -146,7 +150,7 @@ function serverReply(setup: DhcpSetup, message: ClientMessage, arrival: DhcpArri
   const subnet = candidates.find(one => isInNetwork(one.prefix, requested || client)) ?? candidates[0]
   if (subnet === undefined) return 'ignored'
   const server = message.server || serverAddressIn(subnet, arrival)
-  if (!arrival.own.some(one => one.address === server)) {
+  if (!arrival.addresses.some(one => one.address === server)) {
     for (const one of candidates) one.withdraw(mac)
     return 'ignored'
   }

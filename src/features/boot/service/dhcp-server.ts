@@ -93,7 +93,7 @@ export class DhcpServer {
     if (link === undefined || (requester !== 0 && !links.admits(requester))) return void counters.ignored++
     if (this.waiting >= WAITING_MAX) return void counters['not-saved']++
     const reply = replyTo(this.setup, message, {
-      own: link.own,
+      addresses: link.own,
       isBroadcast,
       isForProxy,
       nowMs: this.nowMs(),

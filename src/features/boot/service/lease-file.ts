@@ -53,6 +53,6 @@ export const openLeases = (config: BootConfig, disk: Disk, folder: string): Prom
     title: 'putnext-leases',
     version: 1,
     owner: 'the boot service',
-    ifDamaged: 'remove it: clients then get their addresses back as they renew',
+    damageHint: 'remove it: clients then get their addresses back as they renew',
     read: saved => new LeaseTables(config, saved as SavedLease[] | undefined),
   })

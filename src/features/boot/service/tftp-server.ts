@@ -37,7 +37,7 @@ const TRANSFERS_PER_ADDRESS_MAX = 16
 const TEXT_BYTES_MAX = 128 * 1024
 
 /** The way to a client, with the request that it sent. */
-type RequestPath = BootPath & { readonly asked: Buffer }
+type RequestPath = BootPath & { readonly request: Buffer }
 
 export class TftpServer {
   readonly counters = plainCounters(COUNTERS)
@@ -61,7 +61,7 @@ export class TftpServer {
     if (link === undefined || !links.has(from.local) || !links.admits(from.remote))
       return void counters.ignored++
     const message = readTftp(bytes)
-    const back = { ...from, link: 0, asked: bytes }
+    const back = { ...from, link: 0, request: bytes }
     if (message.kind !== 'read') {
       const isWrite = message.kind === 'write'
       counters[isWrite ? 'refused' : 'malformed']++
@@ -71,10 +71,10 @@ export class TftpServer {
       return
     }
     const clientTransfers = [...this.transfers].filter(
-      ([{ remote }, { isFinished: isOver }]) => remote === from.remote && !isOver,
+      ([{ remote }, { isFinished }]) => remote === from.remote && !isFinished,
     )
     // The client repeated its request; its transfer repeats the answer.
-    if (clientTransfers.some(([{ port, asked }]) => port === from.port && asked.equals(bytes)))
+    if (clientTransfers.some(([{ port, request }]) => port === from.port && request.equals(bytes)))
       return void counters.ignored++
     if (this.transfers.size >= TRANSFERS_MAX || clientTransfers.length >= TRANSFERS_PER_ADDRESS_MAX)
       return void counters.busy++

@@ -55,7 +55,7 @@ export const centreInLab: LabHooks<LabWithCentre> = {
     keys: { labels: labelsSchema, centre: follows },
     keysBefore: 'ports',
     actOn: 'stacks',
-    addedUp: ['labels'],
+    merged: ['labels'],
   },
   // Only a node in its own process has a supervisor that watches its heartbeat.
   ignoredInLab: ({ centre }, mode) =>

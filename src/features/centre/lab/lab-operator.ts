@@ -39,7 +39,7 @@ export class LabOperator extends Player {
 
   private announce({ name, runtime }: NodeHost, key: string, text: string): void {
     runtime.watcher?.mark({ kind: 'service', key, text })
-    this.say(`${name} ${text}`)
+    this.log(`${name} ${text}`)
   }
 }
 

@@ -88,7 +88,7 @@ export class CriticalServices {
     this.writeFailure = typeof outcome === 'string' ? outcome : null
     this.isStoreMember = outcome !== false
     if (this.writeFailure === null) this.options.onWritten()
-    else this.writer.in(WRITE_PAUSE_MS)
+    else this.writer.schedule(WRITE_PAUSE_MS)
   }
 
   /** Call it after a start, and whenever a trial ends. It ends with the upgrade. */
@@ -118,7 +118,7 @@ export class CriticalServices {
     // time as a follower counts too, or each member with the same fault would stop the store for as long again.
     else if (hasLasted(this.missedAt) && server?.leadership.isLeader === true)
       leave('the node leads the store, and reaches no active centre')
-    else if (isUpgrading()) this.checker.in(CHECK_PAUSE_MS)
+    else if (isUpgrading()) this.checker.schedule(CHECK_PAUSE_MS)
   }
 
   private problem(): string | null {

@@ -41,16 +41,16 @@ describe('a failure from an earlier life, while the centre stays away', () => {
   ])('is tried again only if it was a cut-off: %s', (_, failure, isTriedAgain) => {
     const state = started({ id: 'b', ...failure })
     state.markUnreachable('away', at(14))
-    expect([state.seen, state.refused]).toEqual(['b', failure.reason])
+    expect([state.lastSeenId, state.refusal]).toEqual(['b', failure.reason])
     state.markUnreachable('away', at(15))
-    expect([state.seen, state.refused]).toEqual(isTriedAgain ? ['a', null] : ['b', failure.reason])
+    expect([state.lastSeenId, state.refusal]).toEqual(isTriedAgain ? ['a', null] : ['b', failure.reason])
   })
 
   it('stays refused if going back has helped', () => {
     const state = started({ id: 'b', reason: words, code: 'cut-off' })
     state.markReachable()
     state.markUnreachable('away', at(100))
-    expect(state).toMatchObject({ seen: 'b', refused: words, unreachable: 'away' })
+    expect(state).toMatchObject({ lastSeenId: 'b', refusal: words, unreachable: 'away' })
   })
 })
 
@@ -91,9 +91,9 @@ describe('an assignment', () => {
   it('is postponed until one is accepted', () => {
     const state = started()
     state.refuse('b', 'the disk is full', b)
-    expect(state).toMatchObject({ seen: 'b', refused: 'the disk is full', postponed: b })
+    expect(state).toMatchObject({ lastSeenId: 'b', refusal: 'the disk is full', postponed: b })
     state.accept('a')
-    expect(state).toMatchObject({ seen: 'a', refused: null, postponed: null })
+    expect(state).toMatchObject({ lastSeenId: 'a', refusal: null, postponed: null })
   })
 
   it.each([
@@ -123,7 +123,7 @@ describe('a trial', () => {
     state.refuse(id, reason, null)
     state.noteRollback(at(30))
     state.markUnreachable('away', at(45))
-    expect([state.seen, state.refused]).toEqual(['a', null])
+    expect([state.lastSeenId, state.refusal]).toEqual(['a', null])
   })
 
   it('has its own time after one that was overdue', () => {

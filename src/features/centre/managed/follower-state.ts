@@ -60,8 +60,8 @@ export class FollowerState {
   /** The reason why the services did not start, if they did not. */
   problems: readonly string[] = []
   applied: Applied
-  seen: string | null
-  refused: string | null
+  lastSeenId: string | null
+  refusal: string | null
   /** The refused assignment, if a full disk was the reason. It is tried again after each poll that brings no other. */
   postponed: Assignment | null = null
   unreachable: string | null = 'it has not answered yet'
@@ -80,10 +80,10 @@ export class FollowerState {
     const { current, failure } = images
     this.settings = settings
     this.applied = { assignment: current, config: null, pending: [] }
-    this.seen = failure?.id ?? current?.id ?? null
+    this.lastSeenId = failure?.id ?? current?.id ?? null
     // A failed way out of an upgrade ends at the image before it, which may be the very assignment that failed.
     const isInForce = failure?.id === current?.id
-    this.refused = isInForce ? null : (failure?.reason ?? null)
+    this.refusal = isInForce ? null : (failure?.reason ?? null)
     if (isInForce) return
     if (failure?.code === 'cut-off') this.rolledBackAt = now
   }
@@ -118,19 +118,19 @@ export class FollowerState {
     this.unreachable = reason
     if (rolledBackAt === null || now < after(rolledBackAt, milliseconds(settings.takeBackMs / 2))) return
     // Going back did not help, so the change was not the cause. Try it again when the centre is back.
-    this.rolledBackAt = this.refused = null
-    this.seen = this.applied.assignment?.id ?? null
+    this.rolledBackAt = this.refusal = null
+    this.lastSeenId = this.applied.assignment?.id ?? null
   }
 
   accept(id: string): void {
     assert(id === this.applied.assignment?.id, 'only the assignment in force is accepted')
-    this.seen = id
-    this.refused = this.postponed = null
+    this.lastSeenId = id
+    this.refusal = this.postponed = null
   }
 
   refuse(id: string, reason: string, postponed: Assignment | null): void {
-    this.seen = id
-    this.refused = reason
+    this.lastSeenId = id
+    this.refusal = reason
     this.postponed = postponed
   }
 
@@ -207,7 +207,7 @@ export class FollowerState {
 
   /** The node has gone back from an assignment that seemed to cut it off. */
   noteRollback(now: Instant): void {
-    assert(this.refused !== null, 'an assignment that was taken back is refused')
+    assert(this.refusal !== null, 'an assignment that was taken back is refused')
     this.rolledBackAt = now
   }
 }

@@ -201,9 +201,9 @@ export class CentreFollower implements NodeFollower {
       address: ownAddress(node),
       labels: this.settings.labels,
       own: this.supervisor.own,
-      seen: state.seen,
+      seen: state.lastSeenId,
       pending,
-      refused: state.refused,
+      refused: state.refusal,
       applied: assignment?.id ?? null,
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
       serving: this.state.phase === 'serving',
@@ -346,7 +346,7 @@ export class CentreFollower implements NodeFollower {
 
   /** @throws StackError; the node is as before then */
   private async change(next: Assignment): Promise<void> {
-    const { node, parts, supervisor: keeper, state } = this
+    const { node, parts, supervisor, state } = this
     const { phase } = state
     const { assignment } = this.state.applied
     if (next.isBlank === true && Object.keys(assignment?.values ?? {}).length > 0)
@@ -358,8 +358,8 @@ export class CentreFollower implements NodeFollower {
       async () =>
         [
           this.state.applied.config ??
-            (await managedConfig(this.node.features, keeper.own, assignment, keeper.images)),
-          await checkAssignment(this.node.features, keeper, parts.directory, assignment, next),
+            (await managedConfig(this.node.features, supervisor.own, assignment, supervisor.images)),
+          await checkAssignment(this.node.features, supervisor, parts.directory, assignment, next),
         ] as const,
     )
     if (this.isEnded) return
@@ -368,7 +368,7 @@ export class CentreFollower implements NodeFollower {
     const { live, restart: pending } = keys
     const cause = restartCause({ phase, assignment }, next, pending)
     if (cause !== null) return this.restartWith(next, cause)
-    await keeper.images.begin(next)
+    await supervisor.images.begin(next)
     if (this.isEnded) return
     state.beginTrial(next, running, wanted, keys)
     this.arm(this.trial, this.settings.takeBackMs)
@@ -429,7 +429,7 @@ export class CentreFollower implements NodeFollower {
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
   private async rollBack(reason: string, code?: FailureCode): Promise<void> {
-    const { supervisor: keeper } = this
+    const { supervisor } = this
     const undo = this.isEnded ? null : this.state.rollBack()
     if (undo === null) return this.rollBackByRestart(reason, code)
     this.critical.cancelWrite()
@@ -438,13 +438,13 @@ export class CentreFollower implements NodeFollower {
       await this.apply(undo.keys)
       if (this.isEnded) return
       this.node.runtime.timers.cancel(this.trial)
-      await keeper.images.goBack(reason, code)
+      await supervisor.images.goBack(reason, code)
       this.critical.watchUpgrade()
     } catch {
       return this.rollBackByRestart(reason, code)
     }
     // The assignment before this one was on trial itself.
-    if (keeper.images.current?.id !== undo.to.assignment?.id) this.restart(reason)
+    if (supervisor.images.current?.id !== undo.to.assignment?.id) this.restart(reason)
   }
 
   private async restartWith(next: Assignment, cause: string): Promise<void> {
@@ -454,13 +454,13 @@ export class CentreFollower implements NodeFollower {
 
   private async rollBackByRestart(reason: string, code?: FailureCode): Promise<void> {
     if (this.isEnded) return
-    const { supervisor: keeper, node } = this
+    const { supervisor, node } = this
     this.log('warn', 'centre.refused', reason)
     this.stop()
-    await keeper.images
+    await supervisor.images
       .goBack(reason, code)
       .catch(error => node.events.add('error', 'centre.no-image', reasonOf(error)))
-    keeper.restart(`the node goes back: ${reason}`)
+    supervisor.restart(`the node goes back: ${reason}`)
   }
 
   private restart(reason: string): void {

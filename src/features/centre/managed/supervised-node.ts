@@ -70,7 +70,7 @@ export class SupervisedNode implements Supervisor {
         reject(reason)
       }
       const runInOrder = async (): Promise<void> => {
-        detach = await context.onLife?.(node)
+        detach = await context.onIncarnation?.(node)
         control.started()
         this.onFirst(node)
         await anyAborted(control.stop)

@@ -90,7 +90,7 @@ function shellArm(
   return {
     name,
     title,
-    isRival: true,
+    isBaseline: true,
     parts: [],
     run: async ({ signal }) => {
       const startedAt = performance.now()

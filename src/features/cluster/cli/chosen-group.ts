@@ -70,7 +70,7 @@ export interface GroupInvocation extends Invocation {
   /** Null for the store. */
   readonly machine: string | null
   readonly wording: GroupWording
-  readonly called: Pick<StoreTarget, 'port' | 'group'>
+  readonly target: Pick<StoreTarget, 'port' | 'group'>
 }
 
 /** Runs a command on the chosen group. */
@@ -81,9 +81,9 @@ export const onGroup =
   ): CommandRun =>
   async invocation => {
     const { machine, port } = await chooseGroup(invocation, nodeIn(invocation.args))
-    if (machine === null) return run({ ...invocation, machine, wording: STORE_GROUP, called: { port } })
+    if (machine === null) return run({ ...invocation, machine, wording: STORE_GROUP, target: { port } })
     const wording = machineGroupWording(machine)
-    return run({ ...invocation, machine, wording, called: { port, group: calledMachine(machine) } })
+    return run({ ...invocation, machine, wording, target: { port, group: calledMachine(machine) } })
   }
 
 const hintFor = (machine: string): string =>

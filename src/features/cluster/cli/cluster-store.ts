@@ -78,8 +78,8 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 }
 
 function groupOf(invocation: GroupInvocation, node?: string): Group {
-  const { out, signal, called, wording } = invocation
-  return new Group(storeCallerOf(invocation, signal, node, called).link, {
+  const { out, signal, target, wording } = invocation
+  return new Group(storeCallerOf(invocation, signal, node, target).link, {
     signal,
     wording,
     log: text => out.note(text),
@@ -89,8 +89,8 @@ function groupOf(invocation: GroupInvocation, node?: string): Group {
 /** A node on another machine is named by its address, and reached through a local node. */
 function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
-  const { out, signal, called, wording } = invocation
-  const endpoint = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
+  const { out, signal, target, wording } = invocation
+  const endpoint = { addresses: [node], ...target, hint: target.group?.hint ?? OTHER_HINT }
   const { link } = new NodeStoreCaller(nodeClient(invocation, via), endpoint, signal)
   return new Group(link, { signal, wording, log: text => out.note(text) })
 }
@@ -141,7 +141,7 @@ export const clusterRemove = onGroup(invocation =>
 )
 
 export const clusterTransfer = onGroup(invocation =>
-  changeAndReport(invocation, group => group.lead(memberOf(invocation))),
+  changeAndReport(invocation, group => group.transferLeadership(memberOf(invocation))),
 )
 
 /** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
@@ -163,7 +163,7 @@ export const clusterWitness = onGroup(async invocation => {
 export const clusterMembers = onGroup(async invocation => {
   const reported = await groupOf(invocation).members()
   const isLeader = reported.stage !== MemberStage.FOLLOWING
-  const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.called)
+  const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.target)
   const examine = async (one: MemberInfo): Promise<MemberInfo> => {
     // Only a leader hears all members, so ask each of them.
     if (isLeader) return one

@@ -76,7 +76,7 @@ export async function findCluster(invocation: Invocation, clientOf = plainStore)
     return retryDuringStartup({ uptimeSeconds, signal }, () =>
       read(clientOf(storeCallerOf(invocation)), given),
     )
-  const waitOptions = { uptimeSeconds, signal, leastMs: given === cluster ? JOIN_MS : 0 }
+  const waitOptions = { uptimeSeconds, signal, minMs: given === cluster ? JOIN_MS : 0 }
   const caller = new NodeStoreCaller(node, { addresses: store, port, hint: STORE_HINT }, signal)
   const found = clientOf(caller)
   return retryDuringStartup(waitOptions, () => read(found, given))

@@ -40,7 +40,7 @@ export class LabMembers extends Player {
       this.work.set(name, new Set())
       node.events.listen(event => this.onEvent(event.name, event.text))
       const member = memberOf(node)
-      if (member === null) this.say(`${name} is not a member of a cluster: its services name none`)
+      if (member === null) this.log(`${name} is not a member of a cluster: its services name none`)
       // A request goes unanswered only if its node has died.
       void member?.work(GROUP, item => this.runItem(name, item)).catch(() => {})
       void member?.add(GROUP, items).catch(() => {})
@@ -51,7 +51,7 @@ export class LabMembers extends Player {
   private onEvent(event: string, text: string): void {
     if (!['member.view', 'member.out'].includes(event) || this.reported.has(text) || this.hasEnded) return
     if (event === 'member.view') this.reported.add(text)
-    this.say(text)
+    this.log(text)
   }
 
   private async runItem(name: string, { name: item, signal }: Piece): Promise<void> {
@@ -68,7 +68,7 @@ export class LabMembers extends Player {
       const alive = [...this.work].filter(([name]) => this.lab.names.includes(name))
       const texts = alive.map(([name, items]) => `${name}: ${[...items].sort().join(' ') || 'nothing'}`)
       const text = `work of ${texts.sort().join(', ')}`
-      if (text !== this.last && !this.hasEnded) this.say(text)
+      if (text !== this.last && !this.hasEnded) this.log(text)
       this.last = text
     })
   }

@@ -41,7 +41,7 @@ export class LabWordCount extends Player {
     if (this.workers.length > 0) throw new StackError('ERR_ALREADY', 'a lab counts words only once')
     const node = lab.node(from)
     const program = {
-      get isOver() {
+      get isFinished() {
         return signal.aborted
       },
       live: (worker: ProductNode) => this.work(worker),
@@ -50,7 +50,7 @@ export class LabWordCount extends Player {
     const report = (text: string): void => {
       if (signal.aborted) return
       node.runtime.watcher?.mark({ kind: 'job', key: JOB, text })
-      this.say(`${from} ${text}`)
+      this.log(`${from} ${text}`)
     }
     const counting = this.count(node, report)
     this.waitFor(node, counting)
@@ -62,9 +62,16 @@ export class LabWordCount extends Player {
     const member = memberOf(node)!
     const { signal } = this.ended
     const aborted = anyAborted(signal)
-    const workplace = new MemoryTaskBackend(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+    const backend = new MemoryTaskBackend(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     const { store, cluster } = clusterOf(node)
-    const service = await MapReduceService.start({ host: node, member, store, cluster, name, workplace })
+    const service = await MapReduceService.start({
+      host: node,
+      member,
+      store,
+      cluster,
+      name,
+      backend,
+    })
     await aborted
     if (!this.lab.names.includes(name) || this.lab.node(name) !== node) return
     await service.close()

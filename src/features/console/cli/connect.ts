@@ -20,7 +20,7 @@ interface ConsoleRoute {
   readonly address: string
   readonly port: number
   /** The local node whose stack connects; null for the sockets of this machine. */
-  readonly through: ControlClient | null
+  readonly via: ControlClient | null
   /** The name that the server's certificate must have as a node; otherwise it must contain the address. */
   readonly node?: string
   /** True for a node of this machine that has no `trust`. */
@@ -42,7 +42,7 @@ async function resolveRoute(invocation: Invocation): Promise<ConsoleRoute> {
   if (through === null && isLocalNode(name, invocation)) return await localRoute(invocation)
   const [given] = storeAddresses(name, port, host.env) ?? []
   if (given === undefined && through === null) return await managedRoute(invocation, null)
-  return { address: given?.address ?? name, port: given?.port ?? port, through }
+  return { address: given?.address ?? name, port: given?.port ?? port, via: through }
 }
 
 /** A node reports its own address, so the server there must prove its name. */
@@ -50,8 +50,8 @@ async function managedRoute(invocation: Invocation, chosen: ControlClient | null
   const node = invocation.args.required('NODE')
   const { queryCentre } = await import('./query-centre.ts')
   const { answer, control } = await queryCentre<ConsoleAddress>(invocation, node, 'centre.console')
-  const through = chosen ?? (control === null || answer.isKernels ? null : nodeClient(invocation, control))
-  return { address: answer.address, port: invocation.args.number('port') ?? answer.port, node, through }
+  const via = chosen ?? (control === null || answer.isKernels ? null : nodeClient(invocation, control))
+  return { address: answer.address, port: invocation.args.number('port') ?? answer.port, node, via }
 }
 
 async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
@@ -75,7 +75,7 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
     )
   const address = kernel === null || kernel === '0.0.0.0' || kernel === '::' ? '127.0.0.1' : kernel
   const { port } = services.console
-  return { address, port, through: kernel === null ? node : null, isPlain: !isTrusted }
+  return { address, port, via: kernel === null ? node : null, isPlain: !isTrusted }
 }
 
 /**
@@ -85,18 +85,18 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
  */
 export async function connectConsole(invocation: Invocation): Promise<Duplex> {
   const route = await resolveRoute(invocation)
-  const { address, port, through } = route
+  const { address, port, via } = route
   const ticket = route.isPlain === true ? null : existingTicketPaths(invocation.host.env)
-  const found = await resolveHost(through, address)
+  const found = await resolveHost(via, address)
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), CONNECT_MS)
   const signal = AbortSignal.any([invocation.signal, late.signal])
   let socket: Duplex | null = null
   try {
-    const trust = through !== null && ticket === null && (await hasTrust(through)) ? { trust: 1 } : {}
-    const connection = await (through === null
+    const trust = via !== null && ticket === null && (await hasTrust(via)) ? { trust: 1 } : {}
+    const connection = await (via === null
       ? dialKernel(found, port, signal)
-      : dialNode(through, found, { toPort: port, ...trust }, signal))
+      : dialNode(via, found, { toPort: port, ...trust }, signal))
     socket = connection.socket
     socket.on('error', () => {})
     if (ticket === null) return socket

@@ -18,7 +18,7 @@ interface LocalPower extends PoweredNode {
   readonly power: unknown
   readonly directory: string | undefined
   /** True for a lab's managed node that has no commands in the lab file. */
-  readonly asksCentre?: boolean
+  readonly usesCentre?: boolean
 }
 
 export const nodePower: CommandRun = async invocation => {
@@ -48,7 +48,7 @@ async function switchNode(
     args.string('centre') === undefined
       ? (powerFromFile(features, target) ?? powerFromLab(target, invocation))
       : null
-  if (local !== null && local.asksCentre !== true)
+  if (local !== null && local.usesCentre !== true)
     return await switchPower(local.power, action, local, { directory: local.directory, signal })
   const command = action === 'state' ? 'centre.power-state' : 'centre.power'
   return (await queryCentre<PowerResult>(invocation, local?.name ?? target, command, { action })).answer
@@ -79,5 +79,5 @@ function powerFromLab(target: string, { host }: Invocation): LocalPower | null {
   const given = typeof centre === 'object' && 'labels' in centre ? centre.labels : undefined
   const labels = Object.fromEntries(Object.entries(given ?? {}).map(([key, value]) => [key, String(value)]))
   const usesCentre = power === undefined && centre !== undefined
-  return { name, labels, asksCentre: usesCentre, power: power?.commands, directory: power?.directory }
+  return { name, labels, usesCentre, power: power?.commands, directory: power?.directory }
 }

@@ -34,7 +34,7 @@ interface ClientEvents {
 export class ConsoleClient extends EventEmitter<ClientEvents> {
   readonly address: string
   readonly peer: PeerIdentity | null
-  readonly asker: AuditAsker
+  readonly requester: AuditAsker
   inputBytes = 0
   isDone = false
   private readonly socket: StreamSocket
@@ -49,7 +49,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
     this.onRequest = onRequest
     this.address = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
     this.peer = peerOf(socket)
-    this.asker = networkRequester(this.peer, this.address)
+    this.requester = networkRequester(this.peer, this.address)
     this.timer = setTimeout(() => socket.resetAndDestroy(), TIMEOUT_MS)
     socket.setNoDelay(true)
     socket.on('data', (bytes: Buffer) => this.receive(bytes))
@@ -64,7 +64,7 @@ export class ConsoleClient extends EventEmitter<ClientEvents> {
 
   /** The name that other users see. */
   get name(): string {
-    return this.peer?.kind === 'person' ? this.peer.name : this.asker.by
+    return this.peer?.kind === 'person' ? this.peer.name : this.requester.by
   }
 
   /** True if output that can wait should do so, until `drain`. */

@@ -12,7 +12,7 @@ it('a command whose client is cut off never sees the end of its input', async ()
   const directory = mkdtempSync(join(tmpdir(), 'putnext-console-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const client = Object.assign(new EventEmitter(), { send() {}, write() {}, fail() {}, setInputPaused() {} })
-  const recorder = { folder: null, nowMs: () => 0, note() {} } as unknown as ConsoleRecorder
+  const recorder = { folder: null, nowMs: () => 0, recordBestEffort() {} } as unknown as ConsoleRecorder
   const command = ['sh', '-c', 'trap "" HUP; cat >part && mv part whole']
   const program = { command, directory, env: process.env }
   const running = new PipedCommand('a', program, client as unknown as ConsoleClient, recorder)

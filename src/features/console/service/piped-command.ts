@@ -90,7 +90,7 @@ export class PipedCommand implements ConsoleSession {
     if (typeof outcome === 'number') client.end(outcome)
     else client.fail(outcome)
     const counts = { inputBytes: client.inputBytes, outputBytes: this.outputBytes }
-    recorder.note('end', { ...endDetail(this.listed.name, outcome), ...counts })
+    recorder.recordBestEffort('end', { ...endDetail(this.listed.name, outcome), ...counts })
     const { pid } = program.child
     const hangUp = async (): Promise<void> => {
       for (const pipe of [program.stdout, program.stderr]) pipe?.destroy()

@@ -54,14 +54,17 @@ export class ConsoleRecorder {
    */
   async record(action: string, detail: AuditDetail, client?: ConsoleClient): Promise<number> {
     const all = client === undefined ? detail : { ...detail, from: client.address }
-    const written = this.context.audit?.record({ action: `console.${action}`, detail: all }, client?.asker)
+    const written = this.context.audit?.record(
+      { action: `console.${action}`, detail: all },
+      client?.requester,
+    )
     if (client !== undefined && action !== 'read')
       this.context.host.runtime.event('info', `console.${action}`, `${client.name}: ${detail['console']}`)
     return (await written) ?? 0
   }
 
   /** Records a thing that cannot be refused. The audit log reports its own failures. */
-  note(action: string, detail: AuditDetail, client?: ConsoleClient): void {
+  recordBestEffort(action: string, detail: AuditDetail, client?: ConsoleClient): void {
     this.record(action, detail, client).catch(() => {})
   }
 
@@ -93,7 +96,7 @@ export class ConsoleRecorder {
     while (this.retainedBytes > RETAINED_BYTES_MAX || this.current.length > RETAINED_FILES) {
       const oldest = this.current.shift()!
       this.retainedBytes -= oldest.bytes
-      this.note('deleted', { file: oldest.file })
+      this.recordBestEffort('deleted', { file: oldest.file })
       await rm(join(this.folder!, oldest.file), { force: true })
     }
   }

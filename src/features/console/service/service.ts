@@ -87,7 +87,7 @@ export class ConsoleService implements RunningService {
   }
 
   private refusalOf(socket: StreamSocket, { peer }: ConsoleClient): StackError | null {
-    return this.gate.refusalOf(endsOfSocket(socket)) ?? this.ruleRefusal(peer)
+    return this.gate.check(endsOfSocket(socket)) ?? this.ruleRefusal(peer)
   }
 
   /** The rule must name the caller: `anyone` does not count. */
@@ -103,7 +103,7 @@ export class ConsoleService implements RunningService {
     if (request.type === 'resize' || request.type === 'input-end')
       throw new StackError('ERR_PROTOCOL', `"${request.type}" is not a request`)
     // Reading works on a full disk too: the log may be the only way to learn of that.
-    this.recorder.note('read', { console: request.type }, client)
+    this.recorder.recordBestEffort('read', { console: request.type }, client)
     client.send({ type: 'ready' })
     const { node } = this.context
     if (request.type === 'log') {

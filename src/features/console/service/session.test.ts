@@ -22,7 +22,7 @@ function shared(kind: 'shell' | 'device') {
     }
     return played as Terminal
   }
-  const recorder = { folder: null, nowMs: () => 0, note: () => {} } as unknown as ConsoleRecorder
+  const recorder = { folder: null, nowMs: () => 0, recordBestEffort: () => {} } as unknown as ConsoleRecorder
   const session = new SharedSession({ name: 'a', kind, owner: null, open }, recorder)
 
   function join(watch: boolean, isStuck: boolean, columns = 80, rows = 24) {

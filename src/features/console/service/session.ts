@@ -38,10 +38,10 @@ export interface SharedSessionPlan {
 }
 
 interface Viewer {
-  readonly watches: boolean
+  readonly isReadOnly: boolean
   size: TerminalSize | undefined
   /** Bytes that were dropped since it fell behind. */
-  missed: number
+  droppedBytes: number
 }
 
 export class SharedSession implements ConsoleSession {
@@ -89,7 +89,7 @@ export class SharedSession implements ConsoleSession {
   }
 
   join(client: ConsoleClient, { watch, size }: ConsoleJoin): void {
-    const viewer: Viewer = { watches: watch, size, missed: 0 }
+    const viewer: Viewer = { isReadOnly: watch, size, droppedBytes: 0 }
     const { name, people } = this.describe()
     client.send({ type: 'ready' })
     if (this.plan.kind !== 'command')
@@ -115,8 +115,8 @@ export class SharedSession implements ConsoleSession {
 
   private leave(client: ConsoleClient, viewer: Viewer): void {
     this.viewers.delete(client)
-    const inputBytes = viewer.watches ? 0 : client.inputBytes
-    this.recorder.note('leave', { console: this.plan.name, inputBytes }, client)
+    const inputBytes = viewer.isReadOnly ? 0 : client.inputBytes
+    this.recorder.recordBestEffort('leave', { console: this.plan.name, inputBytes }, client)
     if (this.hasEnded) return
     const text = `${titleOf(client, viewer)} left`
     this.transcript.mark(text)
@@ -129,7 +129,9 @@ export class SharedSession implements ConsoleSession {
 
   /** Gives the terminal the largest size that fits all who may type. */
   private fit(): void {
-    const sizes = [...this.viewers.values()].flatMap(({ watches, size }) => (watches ? [] : (size ?? [])))
+    const sizes = [...this.viewers.values()].flatMap(({ isReadOnly, size }) =>
+      isReadOnly ? [] : (size ?? []),
+    )
     if (sizes.length === 0) return
     const columns = Math.min(...sizes.map(size => size.columns))
     const rows = Math.min(...sizes.map(size => size.rows))
@@ -144,18 +146,18 @@ export class SharedSession implements ConsoleSession {
     this.recent.add(bytes)
     this.transcript.output(bytes)
     for (const [client, viewer] of this.viewers)
-      if (viewer.missed > 0 || client.isFarBehind) viewer.missed += bytes.length
+      if (viewer.droppedBytes > 0 || client.isFarBehind) viewer.droppedBytes += bytes.length
       else client.write(bytes)
     this.pace()
   }
 
   private catchUp(client: ConsoleClient, viewer: Viewer): void {
-    if (viewer.missed > 0) {
-      const last = this.recent.last(viewer.missed)
-      const skipped = viewer.missed - last.length
+    if (viewer.droppedBytes > 0) {
+      const last = this.recent.last(viewer.droppedBytes)
+      const skipped = viewer.droppedBytes - last.length
       if (skipped > 0) client.send({ type: 'notice', text: `too slow: ${skipped} bytes were skipped` })
       client.write(last)
-      viewer.missed = 0
+      viewer.droppedBytes = 0
     }
     this.pace()
   }
@@ -189,13 +191,13 @@ export class SharedSession implements ConsoleSession {
       if (typeof outcome === 'number') client.end(outcome)
       else client.fail(outcome)
     }
-    this.recorder.note('end', endDetail(this.plan.name, outcome))
+    this.recorder.recordBestEffort('end', endDetail(this.plan.name, outcome))
     this.ending.resolve(Promise.all([this.terminal.close(), this.transcript.cut()]).then(() => {}))
   }
 }
 
-const titleOf = ({ name }: ConsoleClient, { watches }: Viewer): string =>
-  watches ? `${name} (watching)` : name
+const titleOf = ({ name }: ConsoleClient, { isReadOnly }: Viewer): string =>
+  isReadOnly ? `${name} (watching)` : name
 
 /** The facts of a session's end, for the audit log. @param outcome - an exit code, or the reason */
 export const endDetail = (name: string, outcome: number | StackError): Record<string, unknown> => ({

@@ -52,26 +52,26 @@ export class LabAttacks extends Player {
         await runtimeEnd(node)
         throw new Error(`${node.name} has ended`)
       })
-      this.say(`${client} calls ${bank}; ${attacker} ${attacks[that].plan}`)
+      this.log(`${client} calls ${bank}; ${attacker} ${attacks[that].plan}`)
       markProgram(this.lab, attacker, attacks[that].plan)
       const outcome = await Promise.race([attacks[that].play(scene), ...dead])
-      this.say(`the attack on ${bank} ${outcome.succeeded ? 'succeeded' : 'failed'}: ${outcome.text}`)
+      this.log(`the attack on ${bank} ${outcome.succeeded ? 'succeeded' : 'failed'}: ${outcome.text}`)
       markProgram(this.lab, attacker, `${outcome.succeeded ? 'succeeds' : 'fails'}: ${outcome.text}`)
       return outcome
     } catch (error) {
-      this.say(`the attack on ${bank} could not be played: ${(error as Error).message}`)
+      this.log(`the attack on ${bank} could not be played: ${(error as Error).message}`)
       return null
     }
   }
 
   private sceneOf(names: readonly string[]): AttackScene {
-    const { world, say } = this
+    const { world, log } = this
     const { lab } = this
     const nodes = [lab.node(names[0]!), lab.node(names[1]!), lab.node(names[2]!)] as const
     const { network } = nodes[1]
     return {
       world,
-      log: say,
+      log,
       nodes,
       addresses: names.map(name => this.addressOf(name)),
       takeAddress(address) {

@@ -39,7 +39,7 @@ describe('events of a simulated lab', () => {
   it('configure: a change reaches a node that was off; a wrong one and one for all reach none', async () => {
     const lines: string[] = []
     const simulation = await Simulation.start(FEATURES, labOf('management'), {
-      say: line => lines.push(line),
+      log: line => lines.push(line),
     })
     await simulation.runTo(12_000)
     const having = simulation.world.nodes.filter(({ config }) => config.services.echo?.tcp)

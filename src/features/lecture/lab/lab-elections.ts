@@ -29,13 +29,13 @@ export class LabElections extends Player {
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6
       this.steps.push({ seconds, ...stepDocument(step, election.members) })
-      this.stage.say(`${seconds.toFixed(3)} s: ${formatStep(step, election.members)}`)
+      this.stage.log(`${seconds.toFixed(3)} s: ${formatStep(step, election.members)}`)
     })
   }
 
   private begin(node: NodeHost): void {
     const election = electionOf(node)
-    if (election === null) this.stage.say(`${node.name} is not a member of elections`)
+    if (election === null) this.stage.log(`${node.name} is not a member of elections`)
     // A disk error is already reported in the node's log.
     else election.call().catch(() => {})
   }

@@ -39,7 +39,7 @@ export class LabFallacies extends Player {
   private isStuck = false
 
   private readonly announce = (text: string): void => {
-    this.say(text)
+    this.log(text)
     markProgram(this.lab, this.player, `reports: ${text}`)
   }
 
@@ -52,7 +52,7 @@ export class LabFallacies extends Player {
     that: FallacyName,
     times: string | undefined,
   ): Promise<void> {
-    const { sentence, belief, remedy, naive, ours } = fallacies[that]
+    const { statement, belief, remedy, naive, ours } = fallacies[that]
     this.player = names[0]!
     const scene = (): Scene => ({
       world: this.world,
@@ -63,12 +63,12 @@ export class LabFallacies extends Player {
       names: (store, node) => new Names(store, node.runtime),
     })
     this.announce(
-      `the naive program believes that ${sentence[0]!.toLowerCase()}${sentence.slice(1)}: ${belief}`,
+      `the naive program believes that ${statement[0]!.toLowerCase()}${statement.slice(1)}: ${belief}`,
     )
     const first = await this.play('the naive program', naive, scene)
     this.announce(`our program does not: ${remedy}`)
     const second = await this.play('our program', ours, scene)
-    this.reported.push({ that, sentence, naive: first, ours: second })
+    this.reported.push({ that, sentence: statement, naive: first, ours: second })
   }
 
   /** @returns null if a node died, a request went unanswered, or the time limit was reached */

@@ -95,7 +95,7 @@ export class NameCache implements MirroredState {
     this.notifyWatchers(new Set(services.filter(service => service !== null)))
   }
 
-  async onAnswer(sentAt: Instant, hasChanged: boolean): Promise<void> {
+  async onReply(sentAt: Instant, hasChanged: boolean): Promise<void> {
     this.extend(sentAt)
     if (hasChanged) await this.keepAliveUntil(delay(this.time, BATCH_DELAY_MS))
   }

@@ -139,7 +139,7 @@ export class Names {
     }
     const latestAddresses = options.addresses === undefined ? this.options.addresses : undefined
     const ttlMs = this.options.ttlMs ?? TTL_MS
-    const context = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain: onReregistered }
+    const context = { store, time, ttlMs, latestAddresses, onEvent, onLease, onReregistered }
     const making = RenewedRegistration.make(context, described)
     const registration = await making.finally(() => {
       isSettled = true

@@ -42,7 +42,7 @@ export interface RegistrationContext {
   /** Called when the store has granted a lease, before the name is written under it. */
   readonly onLease: () => void
   /** Called after registering again. By then another program may already have replaced the instance. */
-  readonly onAgain: (made: RenewedRegistration) => void
+  readonly onReregistered: (made: RenewedRegistration) => void
 }
 
 /** Maximum attempts to claim a contended name. */
@@ -175,7 +175,7 @@ export class RenewedRegistration implements Registration {
     while (!this.signal.aborted)
       try {
         await this.register()
-        this.context.onAgain(this)
+        this.context.onReregistered(this)
         this.context.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
         return
       } catch (error) {

@@ -51,7 +51,7 @@ const TICK_MS = 10
 
 interface ServerSetup {
   readonly client: PeerSite
-  readonly parts: readonly ArmProcess[]
+  readonly processes: readonly ArmProcess[]
   readonly server: { readonly pid: number }
   /** URL of the file with this name. */
   readonly url: (name: string) => string
@@ -97,7 +97,7 @@ class Reserve {
 }
 
 function copyArm(site: BenchSite, bytes: number, name: string, title: string, served: ServerSetup): Arm {
-  const { client, parts, server, url, copied } = served
+  const { client, processes, server, url, copied } = served
   const source = join(site.memory, 'source')
   const back = join(site.memory, 'back')
   const [forCopy, forBack] = ['copy', 'back'].map(
@@ -129,7 +129,7 @@ function copyArm(site: BenchSite, bytes: number, name: string, title: string, se
   return {
     name,
     title,
-    parts,
+    parts: processes,
     begin: async () => {
       for (const memory of [forCopy, forBack]) memory.hold()
       const small = join(site.memory, 'small')
@@ -182,7 +182,7 @@ function startPutnext(site: BenchSite, directory: string): ServerSetup {
   const node = new NodeProcess({ directory: site.directory, config, end: 'far' })
   return {
     client: peerSite,
-    parts: [node],
+    processes: [node],
     server: node,
     url: name => `nfs://${FAR}/data/${name}?nfsport=2049&mountport=2049`,
     copied: async () => {
@@ -213,7 +213,7 @@ EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Tran
   const server = new LoggingProcess(right, [...words, '-N', 'EVENT'], ready)
   return {
     client: left,
-    parts: [new MeasuringProcess(right, 'bench/rpcbind-end.js', {}), server],
+    processes: [new MeasuringProcess(right, 'bench/rpcbind-end.js', {}), server],
     server,
     url: name => `nfs://${RIGHT_KERNEL}${directory}/${name}?nfsport=2049&mountport=20048`,
   }

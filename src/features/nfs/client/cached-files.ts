@@ -58,7 +58,7 @@ interface CacheEntry {
   readonly bytes: Uint8Array
   readonly version: string
   /** Leases that keep this entry valid; null if the server must be asked each time. */
-  readonly held: readonly FileLease[] | null
+  readonly leases: readonly FileLease[] | null
   /** When the entry was last validated with the server. */
   readonly checkedAt: Instant
 }
@@ -155,9 +155,9 @@ export class CachedFiles {
     }
   }
 
-  private isFresh({ held, checkedAt }: CacheEntry): boolean {
+  private isFresh({ leases, checkedAt }: CacheEntry): boolean {
     const isOld = this.files.runtime.clock.now() >= after(checkedAt, milliseconds(REVALIDATE_MS))
-    return held !== null && !isOld && this.leases.isValid(held)
+    return leases !== null && !isOld && this.leases.isValid(leases)
   }
 
   private async fetch(path: string, cached: CacheEntry | undefined): Promise<CacheEntry> {
@@ -170,7 +170,7 @@ export class CachedFiles {
     const isSame = held !== null && isSameRoute(before, location)
     const version = fileVersion(location.attributes)
     const bytes = cached?.version === version ? cached.bytes : await this.files.read(path)
-    const now: CacheEntry = { bytes, version, held: isSame ? held : null, checkedAt }
+    const now: CacheEntry = { bytes, version, leases: isSame ? held : null, checkedAt }
     // Do not overwrite a newer version that this client wrote meanwhile.
     if (this.versions.get(path) === seen) this.cache(path, now)
     return now
@@ -210,7 +210,7 @@ export class CachedFiles {
     const checkedAt = this.files.runtime.clock.now()
     const before = this.versions.get(path)
     const version = await this.files.writeVersion(path, bytes)
-    if (version !== null) this.cache(path, { bytes, version, held: null, checkedAt })
+    if (version !== null) this.cache(path, { bytes, version, leases: null, checkedAt })
     // Drop the cache entry, unless this client saw another version during the write: that one may be current.
     else if (this.versions.get(path) === before) this.forget(path)
     return version
@@ -238,7 +238,7 @@ export class CachedFiles {
       // An earlier attempt may have succeeded without an answer.
       const found = await this.files.read(path)
       if (Buffer.compare(found, bytes) === 0) {
-        this.cache(path, { bytes, version, held: null, checkedAt })
+        this.cache(path, { bytes, version, leases: null, checkedAt })
         return version
       }
       isUnchanged = sent.length > 0 && sent.includes(sumOf(found))

@@ -44,7 +44,7 @@ export const withCopyOutcome = (error: unknown, { files, directories, failed }: 
   files + directories > 0 || failed.some(each => each.error.mayHaveRun) ? withChange(error, true) : error
 
 export class Copy<S, T> {
-  readonly done: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
+  readonly result: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
   private readonly source: SourceTree<S>
   private readonly target: TargetTree<T>
   private readonly onProgress: (progress: CopyProgress) => void
@@ -87,13 +87,13 @@ export class Copy<S, T> {
       this.running.failure ??= error
     }
     await this.running.idle()
-    if (this.running.failure !== null) throw withCopyOutcome(this.running.failure, this.done)
+    if (this.running.failure !== null) throw withCopyOutcome(this.running.failure, this.result)
     // Inner directories first: an outer one's mode may block access to them.
     for (const { original, copy } of this.directories.reverse())
       await this.tolerateFailure(original, () => this.preserve(original, copy, null))
-    const { failed, files, directories } = this.done
+    const { failed, files, directories } = this.result
     if (failed.length > 0 && files + directories === 0) throw failed[0]!.error
-    return this.done
+    return this.result
   }
 
   private async copyItem(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
@@ -102,7 +102,7 @@ export class Copy<S, T> {
     if (type === 'directory') {
       await this.tolerateFailure(item, async () => {
         const directory = await this.target.directory(parent, name, item.mode & PERMISSIONS)
-        this.done.directories++
+        this.result.directories++
         if (this.preserves) this.directories.push({ original: item, copy: directory })
         await this.copyContents(item, directory)
       })
@@ -114,7 +114,7 @@ export class Copy<S, T> {
           type === 'file' ? this.file(item, parent, name) : this.link(item, parent, name),
         ),
       )
-    } else this.done.skipped.push(path)
+    } else this.result.skipped.push(path)
   }
 
   private async copyContents(item: Item<S>, directory: Item<T>): Promise<void> {
@@ -131,7 +131,7 @@ export class Copy<S, T> {
       await action()
     } catch (error) {
       if (!isPerFileError(error) || error instanceof SelfCopyError) throw error
-      this.done.failed.push({ path, error })
+      this.result.failed.push({ path, error })
     }
   }
 
@@ -143,17 +143,17 @@ export class Copy<S, T> {
       await this.target.file(slot, attributes, this.counted(item, own))
       await this.preserve(item, slot.parent, slot.name)
     } catch (error) {
-      this.done.bytes -= own.bytes
+      this.result.bytes -= own.bytes
       throw error
     }
-    this.done.files++
+    this.result.files++
     this.report(item.path)
   }
 
   private async link(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
     await this.target.link(parent, name, await this.source.readlink(item))
     await this.preserve(item, parent, name)
-    this.done.files++
+    this.result.files++
   }
 
   private async preserve(
@@ -172,14 +172,14 @@ export class Copy<S, T> {
       this.check()
       yield bytes
       const length = typeof bytes === 'number' ? bytes : bytes.length
-      this.done.bytes += length
+      this.result.bytes += length
       own.bytes += length
       this.report(item.path)
     }
   }
 
   private report(path: string): void {
-    const { files, bytes } = this.done
+    const { files, bytes } = this.result
     this.onProgress({ files, bytes, path })
   }
 

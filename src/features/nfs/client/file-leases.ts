@@ -13,7 +13,7 @@ const PAUSE_MS = 500
 
 /** A lease on a file. Valid until the server recalls it, or stays unresponsive for too long. */
 export interface FileLease {
-  isCalled: boolean
+  isRecalled: boolean
 }
 
 export class FileLeases {
@@ -46,7 +46,7 @@ export class FileLeases {
   }
 
   isValid(held: readonly FileLease[]): boolean {
-    return this.runtime.clock.now() < this.validUntil && held.every(({ isCalled }) => !isCalled)
+    return this.runtime.clock.now() < this.validUntil && held.every(({ isRecalled }) => !isRecalled)
   }
 
   /** @returns null if the server does not grant a lease on every file */
@@ -62,11 +62,11 @@ export class FileLeases {
     const known = this.held.get(key)
     if (known !== undefined) return known
     // Record the lease first: a recall may arrive before the reply is processed.
-    const held: FileLease = { isCalled: false }
+    const held: FileLease = { isRecalled: false }
     this.held.set(key, held)
     const isGiven = await this.cache.hold(session.session, data).catch(() => false)
-    if (isGiven && !held.isCalled) return held
-    held.isCalled = true
+    if (isGiven && !held.isRecalled) return held
+    held.isRecalled = true
     if (this.held.get(key) === held) this.held.delete(key)
     return null
   }
@@ -93,7 +93,7 @@ export class FileLeases {
 
   private drop(key: string): void {
     const held = this.held.get(key)
-    if (held !== undefined) held.isCalled = true
+    if (held !== undefined) held.isRecalled = true
     this.held.delete(key)
   }
 

@@ -204,7 +204,7 @@ export class Files {
   ): Promise<Fattr3 | null> {
     const slot = await this.findSlot(path, true)
     if (path.endsWith('/')) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)
-    return replaceFile(slot, source, mode, this.runtime, { isTold: isReported })
+    return replaceFile(slot, source, mode, this.runtime, { returnsAttributes: isReported })
   }
 
   /** Overwrites or extends part of an existing file. @returns once the bytes are on stable storage */

@@ -28,7 +28,7 @@ const DRAFTS_MAX = 1_024
 
 export interface ReplaceOptions {
   /** Whether to fetch the new file's attributes from the server and return them. */
-  readonly isTold?: boolean
+  readonly returnsAttributes?: boolean
   /** Whether to skip long runs of zeros, leaving holes on the server. */
   readonly hasHoles?: boolean
 }
@@ -43,7 +43,7 @@ export async function replaceFile(
   source: FileSource | AsyncIterable<FileChunk>,
   mode: number,
   runtime: Runtime,
-  { isTold: isReported = false, hasHoles = false }: ReplaceOptions = {},
+  { returnsAttributes: isReported = false, hasHoles = false }: ReplaceOptions = {},
 ): Promise<Fattr3 | null> {
   const { volume, dir, path, attributes: old } = slot
   if (old?.type === Ftype3.NF3DIR) throw new FilesError(Nfsstat3.NFS3ERR_ISDIR, path)

@@ -26,7 +26,7 @@ export class ServerHealth {
       this.addresses.push(new ServedAddress(links, address))
     this.checker = new SerialTask(time, async () => {
       await this.directories.examine()
-      this.checker.in(CHECK_MS)
+      this.checker.schedule(CHECK_MS)
     })
     this.checker.trigger()
   }

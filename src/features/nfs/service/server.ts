@@ -181,11 +181,11 @@ export class NfsServer {
     await this.site.idle()
     await this.locks.close(this.isReplaced)
     await this.clients.close()
-    await this.transfer.ahead.clear()
+    await this.transfer.readAhead.clear()
   }
 
   private sweep(): void {
-    void this.transfer.ahead.clear()
+    void this.transfer.readAhead.clear()
     const { clock, timers } = this.host.runtime
     timers.arm(this.sweeper, after(clock.now(), seconds(SWEEP_SECONDS)))
   }

@@ -31,7 +31,7 @@ export interface SharedServerOptions extends NfsServerOptions {
   readonly onServing: (server: NfsServer) => Promise<() => Promise<void>>
   /** Called with the reason when this node stops serving while it is still running. */
   readonly onLost: (reason: string) => void
-  readonly onTrouble: (error: Error) => void
+  readonly onError: (error: Error) => void
   /** Called when this node can no longer serve, and with null when it can again. */
   readonly onHealth: (problem: string | null) => void
   /** Called when another node is serving, or was until recently. */
@@ -73,8 +73,8 @@ export class SharedNfsServer {
       hasSuccessor: async () => (await waiters()) > 1,
       probe: waiters,
       onHealth: options.onHealth,
-      onTrouble(error) {
-        options.onTrouble(error)
+      onError(error) {
+        options.onError(error)
         return RETRY_MS
       },
     })

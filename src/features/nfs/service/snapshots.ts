@@ -131,7 +131,7 @@ export class Snapshots {
     // A snapshot for this second already exists.
     if (names.includes(name)) return name
     const last = names.findLast(each => each < name)
-    const earlier = last === undefined ? null : { path: join(path, last), beganMs: timeOf(last) }
+    const earlier = last === undefined ? null : { path: join(path, last), startedMs: timeOf(last) }
     const draft = join(path, `${DRAFT}${this.draftTag}-${name}`)
     const without = (each: string): boolean => each === SNAPSHOTS || each.startsWith(KEY_FILE)
     try {

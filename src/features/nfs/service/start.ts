@@ -103,7 +103,7 @@ function serveWithFailover(
       problem === null
         ? runtime.event('info', 'nfs.healthy', `this node can serve ${options.name} again`)
         : runtime.event('warn', 'nfs.unhealthy', `this node cannot serve ${options.name}: ${problem}`),
-    onTrouble: ({ message }) => runtime.event('warn', 'nfs.not-serving', `${options.name}: ${message}`),
+    onError: ({ message }) => runtime.event('warn', 'nfs.not-serving', `${options.name}: ${message}`),
   })
   return runningService(
     needs,

@@ -25,7 +25,7 @@ export class ThreadChoice {
   make(call: FileCall): Promise<number> {
     return this.call(
       () => call.runSync(),
-      () => call.later(),
+      () => call.runAsync(),
     )
   }
 

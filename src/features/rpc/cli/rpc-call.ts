@@ -147,7 +147,7 @@ function fileTarget({ args }: Invocation, file: string): Target {
       return toBase64(codecs.argument(procedure.parameters), value)
     },
     decode: result => {
-      const codec: XdrCodec<unknown> = codecs.of(procedure.result)
+      const codec: XdrCodec<unknown> = codecs.codecFor(procedure.result)
       return valueToJson(procedure.result, fromBase64(codec, result))
     },
   }

@@ -14,7 +14,7 @@ function caller(address: string, timeoutMs: number): Requester {
   /** The node on which the client was created. A restarted node needs a new client. */
   let clientOf: SocketHost | null = null
   return {
-    async ask(node) {
+    async request(node) {
       if (clientOf !== node) {
         client?.close()
         clientOf = node

@@ -41,7 +41,7 @@ export interface BackupSource {
   /** Ids of the store, then of its predecessors. */
   readonly stores: readonly bigint[]
   readonly keys: AsyncIterable<SavedKey>
-  people(): Promise<PeopleRecords | null>
+  auth(): Promise<PeopleRecords | null>
   /** @returns the TTL in ms; 0 if the lease has ended */
   ttlOf(lease: bigint): number | Promise<number>
 }
@@ -125,7 +125,7 @@ export async function openMemberDirectory(
   return {
     stores,
     keys: committedKeys({ look: readRange }, { savepoints }),
-    people: async () => people,
+    auth: async () => people,
     ttlOf,
   }
 }
@@ -186,7 +186,7 @@ async function openSnapshot(path: string): Promise<Backup> {
       stores: [],
       revision,
       hasEtcdUsers,
-      people: snapshot.people(),
+      people: snapshot.auth(),
       keys,
       leased: leased.filter(
         ({ key, value }) => keyOf(key).length <= KEY_BYTES && value.length <= VALUE_BYTES,

@@ -66,7 +66,7 @@ export async function sourceOf(api: StoreV1Client, out: CopyLog): Promise<Backup
   return {
     stores: [id, ...predecessors],
     keys,
-    people: () => visibleAuth(store, out),
+    auth: () => visibleAuth(store, out),
     ttlOf: lease => leaseTtl(api, lease),
   }
 }
@@ -81,7 +81,7 @@ export async function copyStore(
   const others: SavedKey[] = []
   const keys = await copyKeys(source.keys, copy, out, signal, key => others.push(key))
   const leased = await withTtls(others, source.ttlOf)
-  const auth = await source.people()
+  const auth = await source.auth()
   if (hasAuthRecords(auth)) await copyAuth(auth, copy, out)
   return { keys, leased }
 }

@@ -73,16 +73,16 @@ export function sqliteArm(site: BenchSite): Arm {
 }
 
 /** Two nodes with one store each. The program on the left node calls the store on the right. */
-function nodes(site: BenchSite, label: string): { parts: readonly ArmProcess[]; caller: StoreProcess } {
+function nodes(site: BenchSite, label: string): { processes: readonly ArmProcess[]; caller: StoreProcess } {
   const { left, right } = ensurePair(site, label)
   const folder = (side: string): string => join(site.directory, `${label}-${side}`)
   const callee = new StoreProcess(right, { folder: folder('right'), stack: pairStack(right, 'right') })
   const caller = new StoreProcess(left, { folder: folder('left'), stack: pairStack(left, 'left') })
-  return { parts: [callee, caller], caller }
+  return { processes: [callee, caller], caller }
 }
 
 export function renewalsArm(site: BenchSite): Arm {
-  const { parts, caller } = nodes(site, 'renewals')
+  const { processes, caller } = nodes(site, 'renewals')
   const run = async (times: LoadTimes): Promise<Figures> => {
     const request = {
       ask: 'renewals',
@@ -92,19 +92,19 @@ export function renewalsArm(site: BenchSite): Arm {
     } as const
     return { [RENEWALS]: (await caller.ask<ThroughputResult>(request, loadTimeoutMs(times))).perSecond }
   }
-  return { name: 'store', title: 'lease renewals', parts, run: withRewarm(run) }
+  return { name: 'store', title: 'lease renewals', parts: processes, run: withRewarm(run) }
 }
 
 /** @param name - `floor` skips the protocol and measures only its unavoidable round trips and disk syncs */
 export function distributedTxnArm(site: BenchSite, name: 'store' | 'floor', title: string): Arm {
-  const { parts, caller } = nodes(site, name)
+  const { processes, caller } = nodes(site, name)
   const run = async (times: LoadTimes): Promise<Figures> => {
     const kind = name === 'store' ? 'together' : name
     const request = { ask: kind, address: RIGHT_STACK, own: LEFT_STACK, ...withoutSignal(times) } as const
     const { p50Us, p99Us } = await caller.ask<LatencyResult>(request, loadTimeoutMs(times))
     return { [P50]: p50Us, [P99]: p99Us }
   }
-  return withWarmup({ name, title, parts, run }, DISTRIBUTED_WARMUP_SECONDS)
+  return withWarmup({ name, title, parts: processes, run }, DISTRIBUTED_WARMUP_SECONDS)
 }
 
 export function holdArm(site: BenchSite, leases: number): Arm {

@@ -44,7 +44,7 @@ export class LabCommits extends Player {
     this.commits.push(commit)
     const label = `commit ${commit.number} by ${protocol}`
     const report = (result: string): void => {
-      this.say(`${label}: ${result}`)
+      this.log(`${label}: ${result}`)
       markProgram(this.lab, names[0]!, `has the result of ${label}: ${result}`)
     }
     // Not awaited: the commit never finishes if its node dies.

@@ -111,7 +111,7 @@ export class Counter implements SimProgram {
   private readonly context: CounterContext
   private strategy: CounterStrategy | null = null
   private isWaiting = false
-  isOver = false
+  isFinished = false
 
   constructor(context: CounterContext) {
     this.context = context
@@ -125,7 +125,7 @@ export class Counter implements SimProgram {
     const { addresses, isShared, everyMs } = this.context
     const strategy = isShared ? new OneStore(node, addresses) : new CopiedStores(node, addresses)
     this.strategy = strategy
-    for (; !this.isOver; await delay(node.runtime, everyMs)) await this.count(strategy)
+    for (; !this.isFinished; await delay(node.runtime, everyMs)) await this.count(strategy)
   }
 
   private async count(strategy: CounterStrategy): Promise<void> {
@@ -135,7 +135,7 @@ export class Counter implements SimProgram {
       this.isWaiting = false
       this.report(`counts ${number}`)
     } catch (error) {
-      if (!this.isWaiting && !this.isOver) this.report(`has to wait: ${(error as Error).message}`)
+      if (!this.isWaiting && !this.isFinished) this.report(`has to wait: ${(error as Error).message}`)
       this.isWaiting = true
     }
   }
@@ -147,7 +147,7 @@ export class Counter implements SimProgram {
   }
 
   async end(): Promise<void> {
-    this.isOver = true
+    this.isFinished = true
     await this.strategy?.close()
   }
 }

@@ -49,20 +49,20 @@ export class LabGroups extends Player {
     const founded = async (): Promise<void> => {
       await foundGroup(node, [first, ...others])
       if (device === undefined) return
-      const group = await Group.at(node, first)
+      const group = await Group.connect(node, first)
       await group.setWitness(this.addressOf(device)).finally(() => group.close())
     }
     const founding = founded()
     this.waitFor(node, founding)
     founding.then(
-      () => this.say(`${names.join(', ')} have one store`),
-      error => this.say(`found ${names.join(' ')}: ${(error as Error).message}`),
+      () => this.log(`${names.join(', ')} have one store`),
+      error => this.log(`found ${names.join(' ')}: ${(error as Error).message}`),
     )
   }
 
   /** Starts a program that counts in a store. */
   private count(from: string, stores: readonly string[], everyMs: number, isShared: boolean): void {
-    const { world, lab, say: log } = this
+    const { world, lab, log } = this
     const addresses = stores.map(name => this.addressOf(name))
     const counter = new Counter({ world, lab, from, addresses, isShared, everyMs, log })
     this.counters.push({ from, stores, counter, run: counter.run() })

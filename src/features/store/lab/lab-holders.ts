@@ -36,7 +36,7 @@ export interface HolderContext extends SimProgramContext {
 export class LeaseHolder implements SimProgram {
   private readonly context: HolderContext
   private store: StoreClient | null = null
-  isOver = false
+  isFinished = false
 
   constructor(context: HolderContext) {
     this.context = context
@@ -50,13 +50,13 @@ export class LeaseHolder implements SimProgram {
   async live(node: SocketHost): Promise<void> {
     const { address, lab, from, log } = this.context
     this.store = null
-    while (!this.isOver)
+    while (!this.isFinished)
       try {
         this.store ??= await connectStore(node, { address })
         await (this.context.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
       } catch (error) {
         const label = error instanceof StoreRefusal ? `${from} is refused` : from
-        if (!this.isOver) {
+        if (!this.isFinished) {
           log(`${label}: ${(error as Error).message}`)
           markProgram(
             lab,
@@ -81,7 +81,7 @@ export class LeaseHolder implements SimProgram {
         role: [NAME, `holder, number ${lease.number}`],
       })
       try {
-        for (let i = 0; i < CHANGES && !this.isOver; i++) {
+        for (let i = 0; i < CHANGES && !this.isFinished; i++) {
           await lease.store.put(NAME, `${from} ${i}`)
           await delay(node.runtime, INTERVAL_MS)
         }
@@ -112,14 +112,14 @@ export class LeaseHolder implements SimProgram {
           role: [RESERVATION, null],
         }),
       )
-      while (!this.isOver && !signal.aborted) await delay(node.runtime, INTERVAL_MS)
-      if (!this.isOver) log(`${from} is no longer the master`)
+      while (!this.isFinished && !signal.aborted) await delay(node.runtime, INTERVAL_MS)
+      if (!this.isFinished) log(`${from} is no longer the master`)
     }
     await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })
   }
 
   async end(): Promise<void> {
-    this.isOver = true
+    this.isFinished = true
     // A dead node's connection never finishes closing.
     if (this.context.lab.names.includes(this.context.from)) await this.store?.close()
   }

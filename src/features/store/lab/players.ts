@@ -8,7 +8,7 @@ import { rotLog } from './rot.ts'
 class LabStores extends Player {
   readonly plays: Plays = {
     hold: ({ targets: [from = '', to = ''], options }) => {
-      const { world, lab, say: log } = this
+      const { world, lab, log } = this
       const context = {
         world,
         lab,

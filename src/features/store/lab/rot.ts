@@ -69,7 +69,7 @@ export function membersOn(image: StoredFiles): Members | null {
   for (const { name, bytes } of journalOn(image)) {
     const header = readHeader(bytes)?.header
     if (header !== undefined)
-      salvageRecords(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
+      salvageRecords(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.sink)
   }
   return found.latest
 }

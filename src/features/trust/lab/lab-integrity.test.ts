@@ -19,7 +19,7 @@ events:
   - at 1s: restart a
   - at 2s: call a b
 `
-    const simulation = await startSimulation(parseLab('hashed.yaml', text), { say() {} })
+    const simulation = await startSimulation(parseLab('hashed.yaml', text), { log() {} })
     await simulation.runTo(30_000)
     const metrics = JSON.stringify(simulation.lab.node('b').plumbing())
     for (const counter of ['accepted', 'altered', 'replayed'])

@@ -18,7 +18,7 @@ links: [a -- b, b -- c]
 describe('the calls of "putnext rpc call" through a node with trust', () => {
   it("use TLS and the rule of the port's service, also to look the port up", async () => {
     const simulation = await startSimulation(parseLab('shop.yaml', LAB), {
-      say() {},
+      log() {},
       isSilent: true,
     })
     const call = async (

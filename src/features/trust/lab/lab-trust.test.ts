@@ -19,7 +19,7 @@ links: [a -- b, b -- spy]
 describe('trust in a lab file', () => {
   it('certifies each node at each start, in virtual time, for all its names', async () => {
     const simulation = await startSimulation(parseLab('shop.yaml', LAB), {
-      say() {},
+      log() {},
       isSilent: true,
     })
     const trustOf = (name: string) => simulation.lab.node(name).config.trust

@@ -202,7 +202,7 @@ interface AppliedTicket {
   /** Changes with the ticket's file. */
   readonly version: string
   readonly ready: Promise<void>
-  readonly ending: AbortController
+  readonly controller: AbortController
 }
 
 const applied = new WeakMap<Runtime, AppliedTicket>()
@@ -216,9 +216,9 @@ export function applyTicket(runtime: Runtime, paths: TicketPaths): Promise<void>
   const { credentials } = readTicket(paths)
   enableTrust(runtime, credentials)
   signCalls(runtime, credentials, findAuditedCall)
-  last?.ending.abort()
+  last?.controller.abort()
   const controller = new AbortController()
   const ready = CachedRevocations.load(paths, credentials).follow(controller.signal)
-  applied.set(runtime, { version, ready, ending: controller })
+  applied.set(runtime, { version, ready, controller })
   return ready
 }

@@ -82,28 +82,28 @@ const parseDecimal = (text: string): number => Number(text.replace(',', '.'))
 const isFullShare = (share: number, ends = [1, 100]): boolean =>
   ends.some(end => Math.abs(share / end - 1) <= ROUNDING)
 
-function parseLines(content: string): { rows: Row[]; remarks: TextLine[] } {
+function parseLines(content: string): { rows: Row[]; comments: TextLine[] } {
   const rows: Row[] = []
-  const remarks: TextLine[] = []
+  const comments: TextLine[] = []
   for (const [i, whole] of content.split(/\r?\n/).entries()) {
     const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
     const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
     if (NO_NUMBER.test(whole)) throw new LineError({ line }, `not a size and a share: ${FORMAT}`)
-    if (comment !== '' && remarks.length < 2 * POINTS_MAX)
-      remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
+    if (comment !== '' && comments.length < 2 * POINTS_MAX)
+      comments.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
     if (!/[^\s,;"]/.test(text)) continue
     if (text.length > LINE_MAX) throw new LineError({ line }, `the line is too long: ${FORMAT}`)
     const row = { line, text, cells: splitCells(text) }
     // A column of labels may come first.
     const isLabelled = (): boolean =>
       row.cells.filter(cell => SIZE.test(cell) || SHARE.test(cell)).length > 1 &&
-      findHeader(remarks.slice(-1), [row]) !== null
+      findHeader(comments.slice(-1), [row]) !== null
     if (rows.length === 0 && /^[\s,;"]*[\p{L}([%]/u.test(text) && !isLabelled())
-      remarks.push({ line, text, isComment: false })
+      comments.push({ line, text, isComment: false })
     else if (rows.push(row) > POINTS_MAX)
       throw new LineError(row, `a table has at most ${POINTS_MAX} points; leave some out`)
   }
-  return { rows, remarks }
+  return { rows, comments }
 }
 
 const widthOf = (rows: readonly Row[]): number => Math.max(...rows.map(({ cells }) => cells.length))
@@ -277,15 +277,15 @@ function parseShares(rows: readonly Row[], column: number): number[] {
 }
 
 function parseTable(content: string): SizeTable {
-  const { rows, remarks } = parseLines(content)
+  const { rows, comments } = parseLines(content)
   // Homa's tables begin with their mean.
   const mean = rows.length > 1 && /^\d[\d.e+]*$/i.test(rows[0]!.text) ? rows.shift()! : null
   if (rows.length === 0) throw new LineError({ line: 1 }, `the table is empty: ${FORMAT}`)
-  const header = findHeader(remarks, rows)
+  const header = findHeader(comments, rows)
   if (header === null) checkWidth(rows)
   else if (isNotCumulative(header.names[header.share]!))
     throw new LineError(header, `the column "${header.names[header.share]}" is not cumulative, but ${FORMAT}`)
-  const stray = remarks.find(
+  const stray = comments.find(
     ({ line, text, isComment }) =>
       header?.isComment === false &&
       line > header.line &&
@@ -293,7 +293,7 @@ function parseTable(content: string): SizeTable {
       SHARE.test(splitCells(text)[header.share] ?? ''),
   )
   if (stray !== undefined) throw new LineError(stray, `not a size and a share: ${FORMAT}`)
-  const unitBytes = defaultUnit(remarks, header, rows[0]!.line)
+  const unitBytes = defaultUnit(comments, header, rows[0]!.line)
   const sizes = parseSizes(rows, header?.size ?? 0, unitsOfRows(rows, header, unitBytes))
   const fall = sizes.findIndex((bytes, i) => bytes < sizes[i - 1]!)
   if (fall > 0)

@@ -20,8 +20,8 @@ const DAY_US = 86_400e6
 interface ValueForm {
   /** @returns NaN if the text is malformed */
   read(text: string): number
-  readonly least: number
-  readonly most: number
+  readonly min: number
+  readonly max: number
   /** Completes "is not …". */
   readonly noun: string
   readonly example: string
@@ -39,14 +39,14 @@ function parsePerSecond(text: string): number {
 
 const form = (
   read: ValueForm['read'],
-  least: number,
-  most: number,
+  min: number,
+  max: number,
   noun: string,
   example: string,
 ): ValueForm => ({
   read,
-  least,
-  most,
+  min,
+  max,
   noun,
   example,
 })
@@ -91,11 +91,11 @@ export type WorkloadValues = { readonly [Key in keyof typeof FORMS]?: number }
 /** @throws RangeError for a value that is malformed, or out of its range */
 export function workloadValues({ action, options }: LabEvent): WorkloadValues {
   const values: Record<string, number> = {}
-  for (const [key, { read, least, most, noun, example }] of Object.entries(FORMS)) {
+  for (const [key, { read, min, max, noun, example }] of Object.entries(FORMS)) {
     const text = options[key]
     if (text === undefined) continue
     const value = read(text)
-    if (!(value >= least && value <= most))
+    if (!(value >= min && value <= max))
       throw new RangeError(`${action}: "${text}" is not ${noun}: write "${key}=${example}"`)
     values[key] = value
   }

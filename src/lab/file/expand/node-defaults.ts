@@ -13,7 +13,7 @@ type Keys = Readonly<Record<string, unknown>>
 const MERGED_KEYS = ['env', 'sysctls', 'tcp']
 
 const isMergedKey = (features: Features, key: string): boolean =>
-  MERGED_KEYS.includes(key) || declaredNodeKeys(features).some(({ addedUp }) => addedUp?.includes(key))
+  MERGED_KEYS.includes(key) || declaredNodeKeys(features).some(({ merged }) => merged?.includes(key))
 
 export interface WithDefaults {
   readonly input: LabInput

@@ -23,9 +23,9 @@ import { type FormerKernels, kernelAddressesIn, kernelAddressesOf } from './kern
 export interface Migrated<Input> {
   /** The same object if nothing had to be rewritten. */
   readonly input: Input
-  readonly complaints: readonly LabDiagnostic[]
+  readonly diagnostics: readonly LabDiagnostic[]
   /** What was rewritten or left out, with the edit that makes the notice go away. */
-  readonly remarks: readonly LabDiagnostic[]
+  readonly notices: readonly LabDiagnostic[]
 }
 
 /** Keys whose values name no link and no host. */
@@ -61,8 +61,8 @@ function unlessRefused<T>(read: () => T): T | null {
 }
 
 class Migration {
-  readonly complaints: LabDiagnostic[] = []
-  readonly remarks: LabDiagnostic[] = []
+  readonly diagnostics: LabDiagnostic[] = []
+  readonly notes: LabDiagnostic[] = []
   isChanged = false
   private readonly topology: Topology
   private readonly directory: string
@@ -107,7 +107,7 @@ class Migration {
 
   private rewrite(path: LabKeyPath, former: string, today: string): void {
     this.isChanged = true
-    this.remarks.push({ path, message: `${former} is read as ${today}: write that in its place` })
+    this.notes.push({ path, message: `${former} is read as ${today}: write that in its place` })
   }
 
   private spread(item: unknown, path: LabKeyPath): string[] | null {
@@ -128,7 +128,7 @@ class Migration {
   }
 
   private refuseLink(path: LabKeyPath, edit: string): void {
-    this.complaints.push({ path, message: `a lab's node has no ${FORMER_LINK}: ${edit}` })
+    this.diagnostics.push({ path, message: `a lab's node has no ${FORMER_LINK}: ${edit}` })
   }
 
   private refuseForAll(path: LabKeyPath): void {
@@ -156,7 +156,7 @@ class Migration {
   /** The node's own address also stands for its stack, so a rule or a list of callers would come to cover more. */
   private refuseKernelAddresses(text: string, path: LabKeyPath): void {
     for (const [address, { node, own }] of new Map(kernelAddressesIn(text, this.kernels)))
-      this.complaints.push({
+      this.diagnostics.push({
         path,
         message: `no node has ${address}: the programs of ${node} share the address of its stack. Write ${own} in its place`,
       })
@@ -234,14 +234,14 @@ export function migrateLab<Input extends LabInput>(
   topology: Topology,
   directory: string,
 ): Migrated<Input> {
-  const [remarks, diagnostics] = [kernelKeys(input), conflictingDrivers(input, topology)]
+  const [notices, diagnostics] = [kernelKeys(input), conflictingDrivers(input, topology)]
   // The stacks of an Ethernet lab have never had these names.
-  if (topology.ethernet === true) return { input, complaints: diagnostics, remarks }
+  if (topology.ethernet === true) return { input, diagnostics, notices }
   const migration = new Migration(input, topology, directory)
   const migrated = migration.value(input, []) as Input
   return {
     input: migration.isChanged ? migrated : input,
-    complaints: [...diagnostics, ...migration.complaints, ...smallMtus(input, topology)],
-    remarks: [...remarks, ...migration.remarks],
+    diagnostics: [...diagnostics, ...migration.diagnostics, ...smallMtus(input, topology)],
+    notices: [...notices, ...migration.notes],
   }
 }

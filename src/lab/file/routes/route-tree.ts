@@ -57,14 +57,14 @@ export class RouteTree<D extends RouteDestination> {
 
   /** @param egressOf - returns the link to a destination, or null if it is local or unreachable and must get no route */
   routes(egressOf: (destination: D) => string | null): { to: string; link: string }[] {
-    const { ways, runEnds } = this.runsOf(egressOf)
+    const { egresses, runEnds } = this.runsOf(egressOf)
     const hasGap = (first: number, end: number): boolean => {
-      for (let at = first; at < end; at = runEnds[at]!) if (ways[at] === null) return true
+      for (let at = first; at < end; at = runEnds[at]!) if (egresses[at] === null) return true
       return false
     }
     const routes: { to: string; link: string }[] = []
     const visit = ({ prefix, first, end, halves }: Branch, covering: string | null): void => {
-      const egress = covering === null && hasGap(first, end) ? null : ways[first]!
+      const egress = covering === null && hasGap(first, end) ? null : egresses[first]!
       if (egress !== null && egress !== covering) routes.push({ to: prefix, link: egress })
       if (runEnds[first]! < end) for (const half of halves!) visit(half, egress)
     }
@@ -81,10 +81,10 @@ export class RouteTree<D extends RouteDestination> {
     egressOf: (destination: D) => W | null,
     others: readonly NumberedPrefix[],
   ): [to: string, way: W][] {
-    const { ways, runEnds } = this.runsOf(egressOf)
+    const { egresses, runEnds } = this.runsOf(egressOf)
     const routes: [string, W][] = []
     const visit = ({ prefix, range, first, end, halves }: Branch): void => {
-      const egress = ways[first]!
+      const egress = egresses[first]!
       if (halves !== null && (runEnds[first]! < end || others.some(other => contains(range, other))))
         for (const half of halves) visit(half)
       else if (egress !== null) routes.push([prefix, egress])
@@ -94,14 +94,14 @@ export class RouteTree<D extends RouteDestination> {
   }
 
   /** @returns for each destination its way, and the index of the next destination with another way */
-  private runsOf<W>(egressOf: (destination: D) => W | null): { ways: (W | null)[]; runEnds: Int32Array } {
+  private runsOf<W>(egressOf: (destination: D) => W | null): { egresses: (W | null)[]; runEnds: Int32Array } {
     const egresses = this.destinations.map(egressOf)
     const runEnds = new Int32Array(egresses.length)
     for (let at = egresses.length - 1, end = egresses.length; at >= 0; at--) {
       runEnds[at] = end
       if (at > 0 && egresses[at - 1] !== egresses[at]) end = at
     }
-    return { ways: egresses, runEnds }
+    return { egresses, runEnds }
   }
 }
 

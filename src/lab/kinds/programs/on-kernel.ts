@@ -86,7 +86,7 @@ export async function startOnKernel(
     exited: new Promise<LabExit>(done =>
       child.once('exit', (exitCode, signal) => done({ exitCode, signal })),
     ),
-    wasKilledByFault: enrolled.wasHit,
+    wasKilledByFault: enrolled.wasKilledByFault,
     advice: kernelAdvice(lab, node.name),
     kill(signal) {
       if (!isContainer) return void child.kill(signal)

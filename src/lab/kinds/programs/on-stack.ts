@@ -69,7 +69,7 @@ export async function startOnStack(
     stdout: guest.stdout!,
     stderr: guest.stderr!,
     exited: guest.exited.then(({ status, signal }) => ({ exitCode: status, signal })),
-    wasKilledByFault: enrolled.wasHit,
+    wasKilledByFault: enrolled.wasKilledByFault,
     advice: null,
     verdict: () => network.verdict(),
     kill: signal => guest.kill(signal),

@@ -29,7 +29,7 @@ export interface OwnedProgram {
 interface OwnedEntry {
   readonly id: string
   /** The programs that were ready when this one was spawned. It may need them, so it starts after them again. */
-  readonly after: WeakSet<OwnedProgram>
+  readonly dependencies: WeakSet<OwnedProgram>
 }
 
 export class ProgramOwner {
@@ -47,8 +47,8 @@ export class ProgramOwner {
   }
 
   async add(program: OwnedProgram): Promise<void> {
-    const after = new WeakSet([...this.programs.keys()].filter(({ hasStarted }) => hasStarted))
-    this.programs.set(program, { id: `${this.name}-${this.count++}`, after })
+    const dependencies = new WeakSet([...this.programs.keys()].filter(({ hasStarted }) => hasStarted))
+    this.programs.set(program, { id: `${this.name}-${this.count++}`, dependencies })
     this.listening ??= listenOnSocket(this.server, join(this.directory.path, this.name))
     await this.listening
   }
@@ -91,9 +91,9 @@ export class ProgramOwner {
   private async startOn(call: string): Promise<void> {
     const nodes = new Set<string>(JSON.parse(call))
     const starts = new Map<OwnedProgram, Promise<void>>()
-    for (const [program, { after }] of this.programs) {
+    for (const [program, { dependencies }] of this.programs) {
       if (!nodes.has(program.node)) continue
-      const earlier = [...starts].flatMap(([other, start]) => (after.has(other) ? start : []))
+      const earlier = [...starts].flatMap(([other, start]) => (dependencies.has(other) ? start : []))
       starts.set(program, program.ensureRunning(Promise.allSettled(earlier)))
     }
     for (const end of await Promise.allSettled(starts.values()))

@@ -18,7 +18,7 @@ export class EndStalls {
     if (this.openEnds++ === 0) {
       const deviations = new Deviations(Date.now)
       const location = `the ${role}s of kernel hosts`
-      this.current = { watch: new StallWatch({ place: location, deviations }, Date.now()), deviations }
+      this.current = { watch: new StallWatch({ location, deviations }, Date.now()), deviations }
     }
     const release = (): void => {
       if (--this.openEnds > 0) return

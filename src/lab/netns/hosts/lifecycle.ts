@@ -128,7 +128,7 @@ export async function restartHost(lab: RunningLab, name: string, signal?: AbortS
   setSilent(lab, name, false)
   lab.record({ kind: 'process', node: name, us: hostNowUs() })
   try {
-    await startHost({ context: lab.context, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isAgain: true })
+    await startHost({ context: lab.context, node, signal, timeoutMs: HEALTH_TIMEOUT_MS, isRerun: true })
   } catch (error) {
     await stopHost(lab, name, 'kill')
     throw error

@@ -36,7 +36,7 @@ function serveTcp(fd: number, port: number): void {
 function serveUdp(fd: number, port: number, type: SocketType): void {
   const { address, family } = addresses[0]!
   relayDatagrams(createSocket(type).bind({ fd }), {
-    entrance: processPortImpairer(port),
+    impairer: processPortImpairer(port),
     open: async () => ({ socket: createSocket(family === 4 ? 'udp4' : 'udp6'), address, port }),
   })
 }

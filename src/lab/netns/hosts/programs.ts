@@ -50,16 +50,16 @@ export interface HostStart {
   readonly timeoutMs: number
   readonly signal: AbortSignal | undefined
   /** True if the commands have run in this namespace before. */
-  readonly isAgain?: boolean
+  readonly isRerun?: boolean
 }
 
 /** @param output - a descriptor, which this function closes */
-function startShell({ context, node, isAgain }: HostStart, command: string, output: number): ChildProcess {
+function startShell({ context, node, isRerun }: HostStart, command: string, output: number): ChildProcess {
   const { directory } = context
   const failures = openSync(directory.hostFile(node.name, 'failures'), 'a')
   try {
     const words = ['/bin/sh', '-c', IN_BACKGROUND.test(command) ? WATCHED : PLAIN, '/bin/sh', command]
-    if (isAgain) words.push(IDEMPOTENT_ADD)
+    if (isRerun) words.push(IDEMPOTENT_ADD)
     const cwd = readFileSync(directory.hostFile(node.name, 'folder'), 'utf8')
     const stdio = ['ignore' as const, output, output, output, failures]
     return spawnProgram(context, node, words, { stdio, detached: true, ...(existsSync(cwd) && { cwd }) })
@@ -98,7 +98,7 @@ async function runCommand(start: HostStart, command: string): Promise<void> {
       ...(!IN_BACKGROUND.test(command) && { hint: 'end the command of a server with &' }),
     })
   throw new StackError('ERR_HOST', `${subject} ended with ${end}\n${tail}`, {
-    ...(start.isAgain && {
+    ...(start.isRerun && {
       hint: 'a node keeps its interfaces and files, so its commands must be repeatable',
     }),
   })
@@ -148,7 +148,7 @@ export async function runPrograms(start: HostStart): Promise<void> {
   const folder = directory.hostFile(name, 'folder')
   mkdirSync(directory.hostFile(name, ''), { recursive: true })
   forgetCommands(directory, name)
-  if (!start.isAgain || !existsSync(folder)) writeFileSync(folder, process.cwd())
+  if (!start.isRerun || !existsSync(folder)) writeFileSync(folder, process.cwd())
   // Do not pass on our descriptors: a daemon would hold them open.
   withholdDescriptors()
   for (const command of exec) {

@@ -52,7 +52,7 @@ const config: Command = args => {
     if (mtu !== null || offload !== null) setLink(session, mtu, offload)
     if (tcp !== undefined) setTcp(session, tcp)
     if (blocked !== null) session.stack.link.blocked = blocked
-    session.rest()
+    session.runUntilIdle()
     return { value: describeConfig(session) }
   }
 }

@@ -119,7 +119,7 @@ const setsockopt: Command = args => {
     const settings = readOption(name, value, session.knownControls)
     if (settings === null) throw refuse(name)
     socket.set(settings)
-    session.rest()
+    session.runUntilIdle()
     return { value: 0 }
   }
 }

@@ -100,14 +100,14 @@ const read: Command = args => {
   return session => {
     const socket = session.find(fd)
     const into = new Uint8Array(size)
-    const reading = { have: 0 }
-    const show = (): CallResult => formatData(socket, into.subarray(0, reading.have), format)
+    const reading = { received: 0 }
+    const show = (): CallResult => formatData(socket, into.subarray(0, reading.received), format)
     const attempt = receiveSome(socket, into, reading, flags.has('MSG_WAITALL'), show)
     return new BlockingCall(attempt, {
       mayWait: waits ?? !socket.nonblock,
       timeoutUs: socket.receiveTimeoutUs,
       onTimeout: () => {
-        if (reading.have === 0) throw new Errno('EAGAIN', 'nothing waits')
+        if (reading.received === 0) throw new Errno('EAGAIN', 'nothing waits')
         return show()
       },
       fd,
@@ -118,18 +118,18 @@ const read: Command = args => {
 function receiveSome(
   socket: ScriptSocket,
   into: Uint8Array,
-  reading: { have: number },
+  reading: { received: number },
   all: boolean,
   show: () => CallResult,
 ): CallAttempt {
   return () => {
-    while (reading.have < into.length || into.length === 0) {
-      const got = receiveOrStop(socket, into, reading.have)
+    while (reading.received < into.length || into.length === 0) {
+      const got = receiveOrStop(socket, into, reading.received)
       if (got === null) break
       if (got === 'end' || into.length === 0) return show()
-      reading.have += got
+      reading.received += got
     }
-    const enough = all ? reading.have === into.length : reading.have > 0
+    const enough = all ? reading.received === into.length : reading.received > 0
     return enough ? show() : null
   }
 }
@@ -147,8 +147,8 @@ function receiveOrStop(socket: ScriptSocket, into: Uint8Array, have: number): nu
 
 function formatData(socket: ScriptSocket, bytes: Uint8Array, format: 'hex' | 'text' | 'pattern'): CallResult {
   const value = bytes.length
-  const position = socket.readPlace
-  socket.readPlace += value
+  const position = socket.readOffset
+  socket.readOffset += value
   if (format === 'text') return { value, text: new TextDecoder().decode(bytes) }
   if (format === 'hex') return { value, hex: toHex(bytes) }
   const wrong = bytes.findIndex((byte, i) => byte !== patternByte(position + i))

@@ -52,7 +52,7 @@ const inject: Command = args => {
   return session => {
     if (!session.stack.link.inject(bytes, gsoSize))
       throw new Errno('ENOBUFS', 'no block is left for the packet')
-    session.rest()
+    session.runUntilIdle()
     return { value: bytes.length }
   }
 }

@@ -71,7 +71,7 @@ export class ScriptSocket {
   private readonly runtime: Runtime
   /** Offsets in the test data: how much was written (with `size`), and how much was read. */
   private written = 0
-  readPlace = 0
+  readOffset = 0
 
   constructor(runtime: Runtime, family: 4 | 6, nonblock: boolean) {
     this.runtime = runtime

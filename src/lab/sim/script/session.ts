@@ -118,7 +118,7 @@ export class Session {
     args.done()
     const outcome = action(this)
     if (outcome instanceof BlockingCall) return this.begin(head, outcome)
-    this.rest()
+    this.runUntilIdle()
     this.reply(head, outcome)
   }
 
@@ -129,10 +129,10 @@ export class Session {
       call,
       deadline: call.timeoutUs > 0 ? this.now + call.timeoutUs : null,
     }
-    if (this.tryOne(pending)) return this.rest()
+    if (this.tryOne(pending)) return this.runUntilIdle()
     // Work that the call started, such as the SYN of a connect, may finish before any time passes.
-    this.rest()
-    if (this.tryOne(pending)) return this.rest()
+    this.runUntilIdle()
+    if (this.tryOne(pending)) return this.runUntilIdle()
     if (!call.mayWait) return this.timeOut(pending)
     if (this.pending.length >= WAITING_MAX) throw new Misuse('too-many', `${WAITING_MAX} calls wait already`)
     this.pending.push(pending)
@@ -163,7 +163,7 @@ export class Session {
   // ---- time
 
   /** Runs the stack until it is idle, and answers the calls that completed. @internal */
-  rest(): void {
+  runUntilIdle(): void {
     if (!this.begun) return
     this.stack.settle()
     // Repeat: one call's progress may unblock another, as a read makes room for a write. Even a failed attempt may give
@@ -198,7 +198,7 @@ export class Session {
         null,
       )
     const pause = (): boolean => {
-      this.rest()
+      this.runUntilIdle()
       return enough()
     }
     this.stack.advanceTo(end, pause, nextOwn)

@@ -17,7 +17,7 @@ interface DriverPacketRig {
   readonly info: AnyDriver
   readonly probe: Probe
   /** The probe at which the packets of `probe` come out, which may be the same one. */
-  readonly far: Probe
+  readonly peer: Probe
   settle(): void
 }
 
@@ -27,19 +27,19 @@ type DriverPacketRule = (rig: DriverPacketRig, options: ComplianceOptions & { et
 const fromModuleRules =
   (...names: string[]): DriverPacketRule =>
   (rig, options) => {
-    const { test, stream, info, probe, far } = rig
+    const { test, stream, info, probe, peer } = rig
     const message = (index: number) => numberedPacket(test.arena, index)
     const bench: Bench = {
       ...rig,
       top: probe,
-      bottom: far,
+      bottom: peer,
       queue: stream.bottom,
       options,
       transparent: false,
       message,
     }
     // A frame is not judged, nor a packet that a multiplexor may change on purpose.
-    const isJudging = !options.ethernet && (far === probe || options.transparent !== false)
+    const isJudging = !options.ethernet && (peer === probe || options.transparent !== false)
     try {
       const flows = distinctFlows(bench)
       for (const name of names) packetRules[name]!(new PacketTrial(bench, isJudging), flows)

@@ -192,7 +192,7 @@ class LinkBench {
     const probe = pushProbe(stream)
     settle()
     try {
-      check({ test, stream, probe, far: farEnds, open, link: this.link.bind(this), settle })
+      check({ test, stream, probe, peer: farEnds, open, link: this.link.bind(this), settle })
     } finally {
       for (const one of [...test.runtime.streams]) if (one.driver === this.configuredDriver) one.close()
       node?.close()
@@ -205,7 +205,7 @@ interface LinkRig {
   readonly test: TestRuntime
   readonly stream: Stream
   readonly probe: Probe
-  readonly far: readonly Stream[]
+  readonly peer: readonly Stream[]
   /** Opens another instance. */
   open(): Stream
   link(stream: Stream, lower: Stream, name: string): void
@@ -223,7 +223,7 @@ function queryLinkInfo({ test, probe, settle }: LinkRig): LinkInfo | null {
 const isUp = (rig: LinkRig): boolean => queryLinkInfo(rig)?.up === true
 
 /** Opens a second instance at the far ends of the wires. @returns the probe above it */
-function openPeer({ far, open, link, settle }: LinkRig): Probe {
+function openPeer({ peer: far, open, link, settle }: LinkRig): Probe {
   const peer = open()
   for (const [i, end] of far.entries()) link(peer, end, `lower${i}`)
   const probe = pushProbe(peer)
@@ -285,7 +285,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
   },
 
   'packets of the full MTU fit the lower links': (rig, { transparent, ethernet }) => {
-    const { test, stream, probe, far, settle } = rig
+    const { test, stream, probe, peer: far, settle } = rig
     const peer = openPeer(rig)
     const mtu = queryLinkInfo(rig)?.mtu ?? 0
     assert(mtu > 0, 'the link reports no MTU')
@@ -310,9 +310,9 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
     )
   },
 
-  'arbitrary bytes from a lower link do no harm': ({ test, probe, far, settle }) => {
+  'arbitrary bytes from a lower link do no harm': ({ test, probe, peer, settle }) => {
     for (const size of [1, 2, 13, 14, 15, 19, 20, 64, 1_500])
-      for (const end of far) {
+      for (const end of peer) {
         const bytes = Uint8Array.from({ length: size }, () => test.runtime.random.int32())
         end.putmsg(messageFrom(test.arena, bytes, 0, size, 'edge')!)
         settle()
@@ -322,7 +322,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
 
   'the link is up with its lower links, and down once they have hung up': rig => {
     assert(isUp(rig), 'the link is down, although its lower links are up')
-    for (const end of rig.far) {
+    for (const end of rig.peer) {
       end.close()
       rig.settle()
       rig.probe.send(numberedPacket(rig.test.arena, 0))
@@ -374,7 +374,7 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
     ...Object.entries(isTunnel ? {} : driverPacketRules).map(([name, check]) => ({
       name,
       run: () =>
-        bench.run(rig => check({ ...rig, info, far: isMultiplexor ? openPeer(rig) : rig.probe }, options)),
+        bench.run(rig => check({ ...rig, info, peer: isMultiplexor ? openPeer(rig) : rig.probe }, options)),
     })),
   ]
   // The driver's own exception explains more than the symptoms that follow it.

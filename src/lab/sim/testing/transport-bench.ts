@@ -151,12 +151,12 @@ export class TransportBench {
   }
 
   /** Begins to connect. */
-  call(): BenchProgram {
+  startConnect(): BenchProgram {
     return this.start('the client', TcpConnection.connect(this.stacks[0]!.runtime, this.target))
   }
 
   connect(): [client: BenchProgram, server: BenchProgram] {
-    const client = this.call()
+    const client = this.startConnect()
     let isConnected = false
     let isWaiting = false
     client.socket.onConnect = () => (isConnected = true)

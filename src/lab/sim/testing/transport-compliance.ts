@@ -102,14 +102,14 @@ function backPressure(bench: TransportBench): void {
 
 function refusal(bench: TransportBench): void {
   bench.listener.close()
-  expectOutcome(bench, bench.call(), 'ERR_CONN_REFUSED')
+  expectOutcome(bench, bench.startConnect(), 'ERR_CONN_REFUSED')
 }
 
 function deadPeer(bench: TransportBench): void {
   const [client] = bench.connect()
   bench.shouldDrop = () => true
   client.targetBytes = 1_000
-  for (const program of [client, bench.call()]) expectOutcome(bench, program, 'ERR_TIMED_OUT')
+  for (const program of [client, bench.startConnect()]) expectOutcome(bench, program, 'ERR_TIMED_OUT')
 }
 
 /** Seconds for which the transport retransmits if its packets vanish without any error. */

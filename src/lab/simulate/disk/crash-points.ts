@@ -6,7 +6,10 @@ import type { IncarnationEnd, ProgramIncarnation } from '../incarnation.ts'
 const CALLS_PER_CRASH = 3
 
 export class CrashPoints {
-  private readonly waiting = new Map<string, { how: IncarnationEnd; random: Random; strike: () => void }>()
+  private readonly waiting = new Map<
+    string,
+    { endKind: IncarnationEnd; random: Random; trigger: () => void }
+  >()
   /** The incarnations that a crash has ended inside a synchronous call. */
   readonly crashed = new WeakSet<ProgramIncarnation>()
 
@@ -17,7 +20,7 @@ export class CrashPoints {
   async wait(host: string, endKind: IncarnationEnd, random: Random, timeout: Promise<void>): Promise<void> {
     await Promise.race([
       timeout,
-      new Promise<void>(trigger => this.waiting.set(host, { how: endKind, random, strike: trigger })),
+      new Promise<void>(trigger => this.waiting.set(host, { endKind, random, trigger })),
     ])
     this.waiting.delete(host)
   }
@@ -32,8 +35,8 @@ export class CrashPoints {
     if (isSynchronous && incarnation.hasWorkTime) incarnation.owner.noteWork?.()
     const crash = this.waiting.get(incarnation.name)
     if (crash && !incarnation.isDead && crash.random.below(CALLS_PER_CRASH) === 0) {
-      crash.strike()
-      if (isSynchronous) incarnation.end(crash.how)
+      crash.trigger()
+      if (isSynchronous) incarnation.end(crash.endKind)
       if (isSynchronous) this.crashed.add(incarnation)
     }
     if (isSynchronous && incarnation.hasExited) throw new Error(`${incarnation.name} has exited`)

@@ -101,7 +101,7 @@ export class HostDisks {
   /** @param mirror - that of the caller; none for the test's body */
   private follow(mirror: FolderMirror | undefined, call: BindingCall): CallEnd | undefined {
     if (call.kind === 'open') return this.open(mirror, call.path, call.flags)
-    if (call.kind === 'change') return this.change(mirror, call.path, call.what)
+    if (call.kind === 'change') return this.change(mirror, call.path, call.scope)
     if (call.kind === 'copy') return this.copy(mirror, call.from, call.to, call.what)
     if (call.kind === 'rename' || call.kind === 'link')
       return this.name(mirror, call.kind, call.from, call.to)

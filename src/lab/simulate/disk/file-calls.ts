@@ -6,7 +6,7 @@ export type PathChange = 'name' | 'tree' | 'content'
 
 export type BindingCall =
   | { kind: 'open'; path: string; flags: number }
-  | { kind: 'change'; path: string; what: PathChange }
+  | { kind: 'change'; path: string; scope: PathChange }
   | { kind: 'copy'; from: string; to: string; what: PathChange }
   | { kind: 'rename'; from: string; to: string }
   | { kind: 'link'; from: string; to: string }
@@ -29,7 +29,7 @@ const open = ([path, flags]: Untyped[]): BindingCall => ({ kind: 'open', path: p
 const change = (path: unknown, scope: PathChange): BindingCall => ({
   kind: 'change',
   path: pathOf(path),
-  what: scope,
+  scope,
 })
 const copy = ([from, to]: Untyped[], scope: PathChange): BindingCall => ({
   kind: 'copy',

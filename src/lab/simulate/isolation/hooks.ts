@@ -12,8 +12,8 @@ const isRunning = (incarnation: ProgramIncarnation): boolean =>
 /** A host's subscriber or store, and the stand-in that the channel has for it. */
 interface Subscription {
   readonly channel: Untyped
-  readonly given: unknown
-  readonly standIn: unknown
+  readonly original: unknown
+  readonly wrapper: unknown
 }
 
 const wrappers = new WeakSet<object>()
@@ -21,7 +21,8 @@ const wrappers = new WeakSet<object>()
 const subscriptionsOf = perIncarnation((incarnation): Subscription[] => {
   const all: Subscription[] = []
   incarnation.onEnd(() => {
-    for (const { channel, given } of [...all]) channel.unsubscribe(given) || channel.unbindStore(given)
+    for (const { channel, original } of [...all])
+      channel.unsubscribe(original) || channel.unbindStore(original)
   })
   return all
 })
@@ -31,14 +32,14 @@ function patchChannels(patches: Patches): void {
   const record = (
     incarnation: ProgramIncarnation,
     channel: object,
-    given: unknown,
-    standIn: object,
+    original: unknown,
+    wrapper: object,
   ): void => {
-    wrappers.add(standIn)
-    subscriptionsOf(incarnation).push({ channel, given, standIn })
+    wrappers.add(wrapper)
+    subscriptionsOf(incarnation).push({ channel, original, wrapper })
   }
   const find = (incarnation: ProgramIncarnation, channel: object, given: unknown): Subscription | undefined =>
-    subscriptionsOf(incarnation).find(one => one.channel === channel && one.given === given)
+    subscriptionsOf(incarnation).find(one => one.channel === channel && one.original === given)
 
   swapForHosts(patches, prototype, 'subscribe', function (incarnation, [given], original) {
     if (typeof given !== 'function') return original.call(this, given)
@@ -50,7 +51,7 @@ function patchChannels(patches: Patches): void {
   swapForHosts(patches, prototype, 'bindStore', function (incarnation, [store, transform], original) {
     if (incarnation.isDead) return
     const known = find(incarnation, this, store)
-    const standIn = known?.standIn ?? {
+    const standIn = known?.wrapper ?? {
       run: (context: unknown, next: () => unknown) =>
         isRunning(incarnation) ? store.run(context, next) : next(),
       withScope: (context: unknown) =>
@@ -66,7 +67,7 @@ function patchChannels(patches: Patches): void {
   for (const name of ['unsubscribe', 'unbindStore'])
     swapForHosts(patches, prototype, name, function (incarnation, [given], original) {
       const found = find(incarnation, this, given)
-      if (!found || !original.call(this, found.standIn)) return false
+      if (!found || !original.call(this, found.wrapper)) return false
       subscriptionsOf(incarnation).splice(subscriptionsOf(incarnation).indexOf(found), 1)
       return true
     })

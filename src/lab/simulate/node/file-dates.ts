@@ -70,7 +70,7 @@ function nameOf(file: unknown): FileName | undefined {
 }
 
 class FileDates {
-  private readonly byInode = new Map<string, { real: Dates; shown: Dates }>()
+  private readonly byInode = new Map<string, { real: Dates; simulated: Dates }>()
   private readonly realStartMs = outsideIncarnations(Date.now)
 
   /** Replaces the dates in a result of `stat`. */
@@ -104,12 +104,12 @@ class FileDates {
     // No file from before the run is in its future.
     const capped = (kind: keyof Dates) =>
       toMs(real[kind]) < START_WALL_MS ? real[kind] : toTimespec(START_WALL_MS)
-    let simulated = isKnown ? known.shown : buildDates(capped)
+    let simulated = isKnown ? known.simulated : buildDates(capped)
     if (effect === 'create') simulated = buildDates(() => now)
     else if (effect === 'times')
       simulated = { ...simulated, atime: real.atime, mtime: real.mtime, ctime: now }
     else if (effect || isChanged) simulated = { ...simulated, mtime: now, ctime: now }
-    this.byInode.set(inode, { real, shown: simulated })
+    this.byInode.set(inode, { real, simulated })
     return simulated
   }
 }

@@ -26,13 +26,13 @@ function rangeMapper(script: HostScript): (range: CountedRange) => CountedRange[
     const position = script.locationOf(offset)
     if (position?.file !== script.file) return undefined
     const lineEnd = (starts[position.line + 1] ?? script.source.length + 1) - 1
-    return Math.min(starts[position.line]! + position.column + position.past + more, lineEnd)
+    return Math.min(starts[position.line]! + position.column + position.columnOffset + more, lineEnd)
   }
   return ({ count, ...range }) => {
     let startOffset: number | undefined = script.textOffset(range.startOffset)
     let endOffset: number | undefined = script.textOffset(range.endOffset)
     if (script.isTransformed) {
-      const isMapped = script.locationOf(endOffset)?.past === 0
+      const isMapped = script.locationOf(endOffset)?.columnOffset === 0
       const last = script.text.slice(0, endOffset).trimEnd().length - 1
       startOffset = inSource(startOffset)
       endOffset = isMapped ? inSource(endOffset) : inSource(last, 1)

@@ -42,7 +42,7 @@ export function loadProgram(
     const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
     if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)
     const file = outsideIncarnations(() => resolveFile(path, incarnation.name, 'import'))
-    const sources = ProgramSources.of(file, options.hooks)
+    const sources = ProgramSources.forProgram(file, options.hooks)
     const process = makeProcess(incarnation, file, options)
     const console = makeConsole(process)
     const modules = new IncarnationModules(

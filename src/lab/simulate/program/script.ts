@@ -89,14 +89,14 @@ export class HostScript {
 
   /**
    * @param offset - in `text`
-   * @returns undefined for code that a compiler added. `past` is the distance from the place that the map names.
+   * @returns undefined for code that a compiler added. `columnOffset` is the distance from the place that the map names.
    */
-  locationOf(offset: number): (SourcePosition & { readonly past: number }) | undefined {
+  locationOf(offset: number): (SourcePosition & { readonly columnOffset: number }) | undefined {
     this.cache.lineStarts ??= lineStartsOf(this.text)
     const line = this.cache.lineStarts.findLastIndex(start => start <= offset)
     const column = offset - this.cache.lineStarts[line]!
     const [map, base] = this.sourceMap() ?? []
-    if (!map) return { file: this.file, line, column, past: 0 }
+    if (!map) return { file: this.file, line, column, columnOffset: 0 }
     const entry: Untyped = map.findEntry(line, column)
     if (entry.generatedLine !== line || entry.originalLine === undefined) return undefined
     const isOwn = this.isTransformed && map.payload.sources.length === 1
@@ -107,7 +107,7 @@ export class HostScript {
       file,
       line: entry.originalLine,
       column: entry.originalColumn,
-      past: column - entry.generatedColumn,
+      columnOffset: column - entry.generatedColumn,
     }
   }
 

@@ -93,7 +93,7 @@ export class ProgramSources {
   private readonly canCompile = new Map<string, boolean>()
   private readonly resolved = new Map<string, string>()
 
-  static of(main: string, hooks: LoaderHooks): ProgramSources {
+  static forProgram(main: string, hooks: LoaderHooks): ProgramSources {
     const byMain = programs.getOrInsertComputed(hooks, () => new Map())
     return byMain.getOrInsertComputed(main, () => new ProgramSources(hooks))
   }

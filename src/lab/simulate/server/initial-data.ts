@@ -106,7 +106,7 @@ async function cachedTemplate(
 async function fillData(server: InstalledServer, workspace: ServerPlace, limitMs: number): Promise<void> {
   const started = new ServerProcess({
     server,
-    place: workspace,
+    location: workspace,
     seed: 'fill',
     time: START_TIME,
     limitMs,

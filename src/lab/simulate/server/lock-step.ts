@@ -21,7 +21,7 @@ const EXIT_WORK_COUNT = 20
 
 export interface LockStepContext {
   readonly server: InstalledServer
-  readonly place: ServerPlace
+  readonly location: ServerPlace
   readonly driver: Driver
   readonly shim: Shim & SocketCalls
   readonly limitMs: number
@@ -61,10 +61,10 @@ export class LockStep {
     this.process = outsideIncarnations(
       () => new ServerProcess({ ...parts, seed, time: this.time(), pace, log, mayEnd }),
     )
-    this.port = new ServerPort(parts.server.description, parts.place, socket => {
+    this.port = new ServerPort(parts.server.description, parts.location, socket => {
       socket.on('data', () => (this.lastRequestUs = incarnation.machine.clock.now()))
       watchSyncing(incarnation, socket, parts.server.description)
-      this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.pacing.onInput))
+      this.relays.add(new ServerRelay(socket, parts.shim, parts.location.socket, this.pacing.onInput))
       this.wake()
     })
     this.process.death.then(error => incarnation.fail(error))

@@ -74,6 +74,6 @@ export class RealServer {
         this.name,
         'a setting in its initial data lets the server acknowledge writes before it syncs them. Leave that setting out',
       )
-    return { server, place: workspace, shim, limitMs, driver: run.driver }
+    return { server, location: workspace, shim, limitMs, driver: run.driver }
   }
 }

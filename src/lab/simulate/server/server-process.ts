@@ -19,7 +19,7 @@ export interface ServerTime {
 
 interface ServerStart {
   readonly server: InstalledServer
-  readonly place: ServerPlace
+  readonly location: ServerPlace
   readonly seed: string
   readonly time: ServerTime
   /** Given if the work of the server's processes overlaps. */
@@ -48,16 +48,19 @@ export class ServerProcess {
   private isSignalled = false
 
   constructor(start: ServerStart) {
-    const { server, place } = start
-    const folder = join(dirname(place.data), 'clock')
-    const args = server.description.args(place)
-    for (const stale of [folder, place.socket]) removeFolder(stale)
+    const { server, location } = start
+    const folder = join(dirname(location.data), 'clock')
+    const args = server.description.args(location)
+    for (const stale of [folder, location.socket]) removeFolder(stale)
     this.start = start
     this.time = start.time
     this.clock = new ServerClock(folder, start.seed, server.owner)
     if (start.pace) this.clock.overlap(start.pace)
     this.setTime(start.time)
-    this.child = new ServerChild(server, [server.program, ...args], { cwd: place.data, env: this.clock.env })
+    this.child = new ServerChild(server, [server.program, ...args], {
+      cwd: location.data,
+      env: this.clock.env,
+    })
     this.death = new Promise(resolve => {
       this.child.exit.then(code => {
         if (this.isEnding) return

@@ -8,14 +8,14 @@ const writtenAt = (path: string): number | undefined => statSync(path, { throwIf
 
 /** Stops a server, and makes it write its snapshot first if it needs a request for that. */
 export async function stopWithSnapshot(
-  { server, place, shim }: LockStepContext,
+  { server, location, shim }: LockStepContext,
   stop: () => Promise<void>,
 ): Promise<void> {
   const { snapshot } = server.description
   if (snapshot === undefined) return stop()
-  const path = join(place.data, snapshot.file)
+  const path = join(location.data, snapshot.file)
   rmSync(path, { force: true })
-  const fd = shim.unixConnect(place.socket)
+  const fd = shim.unixConnect(location.socket)
   try {
     if (fd >= 0) writeFileSync(fd, snapshot.request)
     await stop()
@@ -29,9 +29,9 @@ export async function stopWithSnapshot(
 }
 
 /** Before a restart, removes a snapshot that only the preparation has written. A copy keeps the file's time. */
-export function removeSnapshot({ server, place }: LockStepContext): void {
+export function removeSnapshot({ server, location }: LockStepContext): void {
   const { snapshot, data } = server.description
   if (!snapshot?.isForgotten || data === undefined) return
-  const path = join(place.data, snapshot.file)
+  const path = join(location.data, snapshot.file)
   if (writtenAt(path) === writtenAt(join(data, snapshot.file))) rmSync(path, { force: true })
 }

@@ -22,7 +22,7 @@ export type DialedAddress = Omit<RuleTarget, 'names'>
 export class KnownDestinations {
   /** Grows when a stand-in gets other real addresses, so that results of `matches` are stale. */
   version = 0
-  readonly memory: NameMemory
+  readonly cache: NameMemory
   private readonly gateway: readonly string[]
   private readonly hostsAliases: HostsAliases
   /** Names to which a name led, through the search list and CNAME records. */
@@ -35,7 +35,7 @@ export class KnownDestinations {
   constructor({ addresses, options, limits }: GatewayContext) {
     this.gateway = addresses
     this.hostsAliases = options.hostsAliases ?? new Map()
-    this.memory = new NameMemory(limits.names, this.hostsAliases.size)
+    this.cache = new NameMemory(limits.names, this.hostsAliases.size)
     this.targets = new BoundedMap(limits.names)
     this.origins = new NameMemory(limits.names)
   }
@@ -48,7 +48,7 @@ export class KnownDestinations {
     const address = alias?.address ?? dialed
     const inner = address.includes(':') ? embeddedV4(parseAddress(address)!) : null
     const names = (inner === null ? [address] : [address, formatAddress(inner)]).flatMap(one => [
-      ...this.memory.namesOf(one),
+      ...this.cache.namesOf(one),
       // Programs read the hosts file without asking the gateway.
       ...(hostsFile().names.get(one) ?? []),
     ])
@@ -76,7 +76,7 @@ export class KnownDestinations {
 
   /** Notes the result of a stand-in's lookup, in which the search list may have extended its name. */
   addReal(synthetic: string, found: { readonly name: string; readonly addresses: readonly string[] }): void {
-    const name = this.memory.synthetic.get(synthetic)!
+    const name = this.cache.synthetic.get(synthetic)!
     if (found.name !== name) this.targets.set(name, [found.name, ...(this.targets.get(found.name) ?? [])])
     const addresses = found.addresses.toSorted()
     if (addresses.join() !== this.real.get(synthetic)?.join()) this.version++
@@ -108,7 +108,7 @@ export class KnownDestinations {
 
   /** True if the address is a stand-in, and a rule might match once its real addresses are known. */
   mayMatchLater(rules: readonly DestinationRule[], address: string): boolean {
-    const name = this.memory.synthetic.get(address)
+    const name = this.cache.synthetic.get(address)
     if (name === undefined || this.real.has(address)) return false
     const longer = searchedNames(name).filter(one => one !== name)
     return rules.some(({ host }) => typeof host !== 'string') || longer.some(one => matchesName(rules, one))

@@ -92,7 +92,7 @@ function localAnswer(
   name = '',
   addresses: readonly string[] = [],
 ): Uint8Array {
-  const { type, end, hasEdns, isSecure, optBytes: ownBytes } = question
+  const { type, end, hasEdns, isDnssecOk, optBytes: ownBytes } = question
   const found = addresses
     .map(text => parseAddress(text)!)
     .filter(({ family }) => type === (family === 4 ? TYPE.A : TYPE.AAAA))
@@ -107,6 +107,6 @@ function localAnswer(
     writer.record({ name, type, ttl: 0, write: () => writer.words(family === 4 ? words.slice(3) : words) })
   writer.raw(new Uint8Array(ownBytes))
   const answer = writer.take()
-  if (hasEdns) appendOpt(answer, 0, answer.length - ownBytes, isSecure, rcode >> 4)
+  if (hasEdns) appendOpt(answer, 0, answer.length - ownBytes, isDnssecOk, rcode >> 4)
   return answer
 }

@@ -54,10 +54,10 @@ export class UpstreamDns {
       return queryServers(this.host, () => endpoints, {
         ...given,
         isTcp: isTcp || options.includes('use-vc'),
-        isPlain: !hasEdns,
+        omitsEdns: !hasEdns,
         // musl asks all servers at once, so each must be asked within one timeout.
-        stepMs: timeoutMs / servers.length,
-        turnMs: timeoutMs * TURN_SHARE,
+        staggerMs: timeoutMs / servers.length,
+        graceMs: timeoutMs * TURN_SHARE,
         limitMs: 2 * timeoutMs,
       })
     })

@@ -71,7 +71,7 @@ export class GatewayNames implements GatewayPart {
   }
 
   /** The flow as `connect` and `calls` show it. */
-  named(flow: GatewayFlow, target = this.targetOf(flow)): NamedFlow {
+  toNamedFlow(flow: GatewayFlow, target = this.targetOf(flow)): NamedFlow {
     const { connect, hostsAliases } = this.context.options
     // With `connect` the address says which name was called. Without it, a name that no rule allows is unlikely.
     const allowed = connect ? undefined : target.names.find(name => this.allows({ ...target, names: [name] }))
@@ -99,7 +99,7 @@ export class GatewayNames implements GatewayPart {
       return null
     }
     const target = this.targetOf(flow)
-    return this.rules === null || this.check(target) ? this.named(flow, target) : null
+    return this.rules === null || this.check(target) ? this.toNamedFlow(flow, target) : null
   }
 
   /** Adds a flow that was let through to the list. */
@@ -118,7 +118,7 @@ export class GatewayNames implements GatewayPart {
 
   /** The addresses that the host may call for an admitted flow; none if it is refused. Rejects if its lookup fails. */
   hostAddresses(flow: NamedFlow): string[] | Promise<string[]> {
-    const name = this.destinations.memory.synthetic.get(flow.address)
+    const name = this.destinations.cache.synthetic.get(flow.address)
     if (name !== undefined) return this.realAddresses(flow, name)
     if (!this.context.addresses.includes(flow.address)) return [flow.address]
     const target = this.targetOf(flow)
@@ -225,7 +225,7 @@ export class GatewayNames implements GatewayPart {
     // Without rules, nothing says yet that this name may be asked.
     if (!isAddress)
       return this.rules === null || TYPES_WITH_ADDRESSES.includes(type) ? [] : this.forward(query)
-    const synthetic = this.destinations.memory.synthesize(name, type === TYPE.A ? 4 : 6)
+    const synthetic = this.destinations.cache.synthesize(name, type === TYPE.A ? 4 : 6)
     if (synthetic !== null) return [synthetic]
     this.counters['refused-full']++
     return RCODE.SERVFAIL
@@ -266,7 +266,7 @@ export class GatewayNames implements GatewayPart {
 
   private cacheAddresses(name: string, addresses: readonly string[]): readonly string[] {
     for (const address of addresses)
-      if (this.destinations.memory.add(hostsAddress(address)!, name)) this.counters.forgotten++
+      if (this.destinations.cache.add(hostsAddress(address)!, name)) this.counters.forgotten++
     return addresses
   }
 

@@ -92,11 +92,11 @@ async function startOn(
 ): Promise<Node> {
   const { events, directory = '.' } = options
   const untaken = [descriptor]
-  const adopts = { takeDescriptor: () => untaken.pop()!, onLinked }
+  const adoptedLink = { takeDescriptor: () => untaken.pop()!, onLinked }
   try {
     return await Node.open(features, await buildConfig(features, options), {
       directory,
-      adopts,
+      adoptedLink,
       ...(events && { events }),
     })
   } finally {

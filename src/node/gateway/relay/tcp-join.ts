@@ -26,7 +26,7 @@ const FIN_UNACKNOWLEDGED = ['FIN-WAIT-1', 'CLOSING', 'LAST-ACK']
 
 export interface JoinHost extends UploadHost {
   readonly counters: UploadHost['counters'] & Record<'bytes-in' | 'resets' | 'no-blocks', number>
-  ended(join: TcpJoin): void
+  onEnded(join: TcpJoin): void
 }
 
 export class TcpJoin implements SocketWatcher {
@@ -231,7 +231,7 @@ export class TcpJoin implements SocketWatcher {
     if (reset && this.hasSentFin) host.sockets.calls.socketResetOnClose(this.fd, 1)
     host.sockets.close(this.fd)
     this.fd = -1
-    host.ended(this)
+    host.onEnded(this)
     if (inner === null) return
     if (reset) host.counters.resets++
     if (this.timer !== null) inner.stream.runtime.timers.cancel(this.timer)

@@ -78,7 +78,7 @@ export class TcpRelay implements GatewayPart {
     this.host = {
       sockets: HostSockets.acquire(node.loop),
       counters: this.counts,
-      ended: join => {
+      onEnded: join => {
         this.joins.delete(join)
         if (join.isAwaited) this.broken++
         if (join.refusedPort !== 0) context.warnOnce('gateway.not-listening', notListening(join.refusedPort))
@@ -140,7 +140,7 @@ export class TcpRelay implements GatewayPart {
     const verdict = this.context.decide(flow)
     if (!(verdict instanceof Promise)) return this.applyVerdict(syn, flow, verdict)
     let isAborted = false
-    syn.onGone = () => {
+    syn.onAbort = () => {
       isAborted = true
     }
     void verdict.then(late => isAborted || this.applyVerdict(syn, flow, late))
@@ -178,7 +178,7 @@ export class TcpRelay implements GatewayPart {
     const fd = calls.socketOpen(address.includes(':') ? 6 : 4, SOCK_STREAM, 0)
     if (fd < 0) return fail(-fd)
     const join = new TcpJoin(this.host, fd)
-    syn.onGone = () => join.close()
+    syn.onAbort = () => join.close()
     join.onConnectResult = error => {
       if (error === 0) return this.accept(syn, flow, modules, inner => join.begin(inner))
       join.close()
@@ -219,7 +219,7 @@ export class TcpRelay implements GatewayPart {
         for (const { module, options, onFault } of modules.toReversed()) stream.push(module, options, onFault)
       } catch (error) {
         inner.abort()
-        syn.onGone?.()
+        syn.onAbort?.()
         return this.context.report(error, flow)
       }
       use(inner)

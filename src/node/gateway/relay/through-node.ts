@@ -120,14 +120,14 @@ export class OutsideNode {
       return tryNext ? tryNext() : syn.unreachable('net')
     }
     this.counters.connections = this.open.set(outer, null).size
-    syn.onGone = () => {
+    syn.onAbort = () => {
       this.open.get(outer)?.resetAndDestroy()
       outer.abort()
       this.untrack(outer)
     }
     outer.onClosed = (reason, error) => {
       const kind = UNREACHABLE[error?.code ?? '']
-      syn.onGone!()
+      syn.onAbort!()
       if (tryNext) tryNext()
       else if (kind !== undefined) syn.unreachable(kind)
       else if (reason === 'timed-out') syn.drop()

@@ -13,7 +13,7 @@ const sorted = (counts: Iterable<[string, number]>): ListedDestination[] =>
 
 export class DestinationList {
   /** Number of entries left out because a table was full. */
-  missed = 0
+  omitted = 0
   private readonly limit: number
   private readonly calls = new Map<string, number>()
   private readonly calledHosts = new Set<string>()
@@ -31,7 +31,7 @@ export class DestinationList {
   private count(table: Map<string, number>, key: string): number {
     const count = (table.get(key) ?? 0) + 1
     if (count > 1 || table.size < this.limit) return table.set(key, count).get(key)!
-    this.missed++
+    this.omitted++
     return 0
   }
 

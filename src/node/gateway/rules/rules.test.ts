@@ -127,7 +127,7 @@ describe('gateway: the list and its file', () => {
   it('reports a refusal once, and counts those beyond its bound', () => {
     const list = new DestinationList(1)
     expect(words('a a b').map(rule => list.addRefusal(rule))).toEqual([true, false, false])
-    expect([list.refused(), list.missed]).toEqual([[{ rule: 'a', count: 2 }], 1])
+    expect([list.refused(), list.omitted]).toEqual([[{ rule: 'a', count: 2 }], 1])
   })
 
   it.each(['utf8', 'utf16le'] as const)('reads and extends a file that Windows saved as %s', encoding => {

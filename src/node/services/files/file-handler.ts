@@ -54,7 +54,7 @@ export class FileHandler {
   }
 
   /** Answers one request; never throws. */
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { counters } = this.options
     try {
       await this.route(request, response)

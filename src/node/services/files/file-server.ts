@@ -69,7 +69,7 @@ export function createFileServer(options: FileServerOptions, counters?: RequestC
     (request, response) => {
       if (onRequest !== undefined) logRequest(request, response, onRequest)
       const denial = admitRequest(request, response)
-      if (denial === null) void handler.answer(request, response)
+      if (denial === null) void handler.handle(request, response)
       else response.writeHead(403, { 'content-type': 'text/plain; charset=utf-8' }).end(`${denial}\n`)
     },
     error => CLIENT_FAULTS[(error as NodeJS.ErrnoException).code ?? ''] ?? '400 Bad Request',

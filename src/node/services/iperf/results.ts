@@ -23,7 +23,7 @@ export interface SideResults {
   /** CPU usage, in percent of one processor. */
   readonly cpu: { readonly total: number; readonly user: number; readonly system: number }
   /** Whether this side sends and can report retransmission counts. */
-  readonly tellsRetransmits: boolean
+  readonly hasRetransmits: boolean
   readonly congestion: string
   readonly streams: readonly StreamResult[]
   /** A server's own report, if the client asked for it. */
@@ -70,7 +70,7 @@ export function readResults(value: unknown): SideResults | null {
   const output = wire.server_output_text ?? JSON.stringify(wire.server_output_json, null, 2)
   return {
     cpu: { total: wire.cpu_util_total, user: wire.cpu_util_user, system: wire.cpu_util_system },
-    tellsRetransmits: wire.sender_has_retransmits === 1,
+    hasRetransmits: wire.sender_has_retransmits === 1,
     congestion: wire.congestion_used,
     streams: wire.streams.map(stream => ({
       number: stream.id,
@@ -87,13 +87,13 @@ export function readResults(value: unknown): SideResults | null {
 }
 
 export function wireResults(results: SideResults): Record<string, unknown> {
-  const { cpu, tellsRetransmits, congestion, streams, output } = results
+  const { cpu, hasRetransmits, congestion, streams, output } = results
   return {
     cpu_util_total: cpu.total,
     cpu_util_user: cpu.user,
     cpu_util_system: cpu.system,
     // Send 0 or 1, never -1: iperf3 treats -1 as true, and would print the unknown count as 4294967295.
-    sender_has_retransmits: Number(tellsRetransmits),
+    sender_has_retransmits: Number(hasRetransmits),
     congestion_used: congestion,
     ...(output === undefined ? {} : { server_output_text: output }),
     streams: streams.map(stream => ({

@@ -28,7 +28,7 @@ const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 
 
 const OWN: SideResults = {
   cpu: { total: 12.5, user: 2.5, system: 10 },
-  tellsRetransmits: true,
+  hasRetransmits: true,
   congestion: 'cubic',
   streams: [{ number: 1, bytes: 1_000, retransmits: 2, seconds: 1, jitter: 0, errors: 0, packets: 0 }],
 }
@@ -148,7 +148,7 @@ describe('service/iperf: the server with a recorded client', () => {
     expect(outcome).toMatchObject({
       remote: {
         congestion: 'bbr',
-        tellsRetransmits: false,
+        hasRetransmits: false,
         streams: [{ number: 1, retransmits: -1 }, { number: 3 }],
       },
     })
@@ -299,7 +299,7 @@ describe('service/iperf: the client with a recorded server', () => {
   })
 
   it('a sender that cannot count retransmissions says so, and iperf3 prints no count', () => {
-    expect(wireResults({ ...OWN, tellsRetransmits: false })['sender_has_retransmits']).toBe(0)
+    expect(wireResults({ ...OWN, hasRetransmits: false })['sender_has_retransmits']).toBe(0)
   })
 
   it('parameters survive the wire', () => {

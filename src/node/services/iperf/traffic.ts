@@ -324,7 +324,7 @@ export class Traffic {
     const senders = this.flows.filter(({ sending }) => sending)
     return {
       cpu: this.processorUse(elapsed),
-      tellsRetransmits: senders.some(({ connection }) => connection.figures() !== null),
+      hasRetransmits: senders.some(({ connection }) => connection.figures() !== null),
       // Results of UDP name a control too: the hashes of simulated labs depend on these bytes.
       congestion: [
         ...new Set(this.flows.map(({ connection }) => connection.congestion?.() ?? 'cubic')),

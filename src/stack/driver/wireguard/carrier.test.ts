@@ -51,8 +51,8 @@ async function datagramsOf(carrier: Carrier, count: number): Promise<[string | n
 }
 
 /** Does what the core does when the last read had an authentic message. */
-function prove({ called }: Carrier): void {
-  if (called !== null) called.isProven = true
+function prove({ localOutlet }: Carrier): void {
+  if (localOutlet !== null) localOutlet.isProven = true
 }
 
 describe.skipIf(!hasNativePath(shim))(
@@ -109,12 +109,12 @@ describe.skipIf(!hasNativePath(shim))(
       const { server, unbound, open, call } = start()
       await call('127.0.0.2')
       prove(server)
-      const outlet = server.called
+      const outlet = server.localOutlet
       for (let i = 0; i <= ADDRESSES_MAX; i++) await call(`127.1.${i >> 7}.${1 + (i & 127)}`)
       await call('127.0.0.3')
-      expect([server.called !== null, unbound, open.size]).toEqual([true, [], UNPROVEN_MAX + 2])
+      expect([server.localOutlet !== null, unbound, open.size]).toEqual([true, [], UNPROVEN_MAX + 2])
       await call('127.0.0.2')
-      expect(server.called).toBe(outlet)
+      expect(server.localOutlet).toBe(outlet)
     })
 
     it('reads batches for addresses that get no socket, and tries them again a second later', async () => {
@@ -122,13 +122,13 @@ describe.skipIf(!hasNativePath(shim))(
       const addresses = ['127.0.0.2', '127.0.0.3']
       for (const address of addresses) lacking.add(address)
       for (const address of [...addresses, ...addresses]) expect(await call(address, 20)).toBeLessThan(20)
-      expect([unbound, server.called]).toEqual([addresses, null])
+      expect([unbound, server.localOutlet]).toEqual([addresses, null])
       await call('127.0.0.4')
-      expect(server.called).not.toBeNull()
+      expect(server.localOutlet).not.toBeNull()
       lacking.clear()
       vi.advanceTimersByTime(1_000)
       await call('127.0.0.2')
-      expect(server.called).not.toBeNull()
+      expect(server.localOutlet).not.toBeNull()
     })
 
     it('closes the sockets of addresses that a roaming host has lost', async () => {
@@ -177,7 +177,7 @@ describe('wireguard/carrier', () => {
       client.send(BYTES, Int32Array.of(...outerEndpoint(address, server.port), 0, 40, 40), 0, 1)
       await datagramsOf(server, 1)
       prove(server)
-      ;(server.called ?? server).send(BYTES, server.trains, 0, 1)
+      ;(server.localOutlet ?? server).send(BYTES, server.trains, 0, 1)
       return (await datagramsOf(client, 1))[0]![0]
     }
     // The second call of an address arrives at its own socket.

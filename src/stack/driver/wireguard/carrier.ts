@@ -52,7 +52,7 @@ export interface Carrier extends TunnelOutlet {
   readonly trains: Int32Array
   readonly bytes: Uint8Array
   /** The outlet with the address to which those trains were sent; null if there is none. */
-  readonly called: TunnelOutlet | null
+  readonly localOutlet: TunnelOutlet | null
   /** @returns the number of trains that have arrived; 0 if none */
   receive(): number
   close(): void

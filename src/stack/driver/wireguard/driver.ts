@@ -186,7 +186,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     this.report('info', 'connected', peer, `handshake with ${formatEndpoint(peer.endpoint)}`)
   }
 
-  unanswered(peer: TunnelPeer, at: Int32Array): void {
+  onUnanswered(peer: TunnelPeer, at: Int32Array): void {
     const keys = "check Endpoint and the keys, and that the peer lists this link's public key"
     const network = `the host cannot send (${this.refusal}): check its own network and firewall, since the tunnel does not use the node's other links`
     const isRefused = this.refusedAt >= peer.attempts.at(-1)!.sentAt

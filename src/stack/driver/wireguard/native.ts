@@ -51,7 +51,7 @@ export class NativeCarrier implements Carrier {
   readonly port: number
   readonly trains: Int32Array
   readonly bytes: Uint8Array
-  readonly called = null
+  readonly localOutlet = null
   readonly fd: number
   private readonly shim: Shim
   private readonly events: CarrierEvents

@@ -21,7 +21,7 @@ export class TunnelSession {
   readonly index: number
   /** The number by which messages name it at the peer. */
   readonly remoteIndex: number
-  readonly bornAt: number
+  readonly createdAt: number
   readonly window = new ReplayWindow()
   /** Counter of the next message to send. */
   counter = 0
@@ -32,14 +32,14 @@ export class TunnelSession {
     isInitiator: boolean,
     index: number,
     remoteIndex: number,
-    bornAt: number,
+    createdAt: number,
   ) {
     this.peer = peer
     this.keys = keys
     this.isInitiator = isInitiator
     this.index = index
     this.remoteIndex = remoteIndex
-    this.bornAt = bornAt
+    this.createdAt = createdAt
   }
 }
 

@@ -50,7 +50,7 @@ export class PerAddressCarrier implements Carrier {
   readonly port: number
   readonly trains: Int32Array
   readonly bytes: Uint8Array
-  called: TunnelOutlet | null = null
+  localOutlet: TunnelOutlet | null = null
   private readonly shim: Shim & SocketCalls
   private readonly arenaId: number
   private readonly events: CarrierEvents
@@ -89,12 +89,12 @@ export class PerAddressCarrier implements Carrier {
       if (entry.isReady) break
     }
     entry.isReady = false
-    this.called = entry.address
+    this.localOutlet = entry.address
     if (entry.address !== null) return entry.socket.receive()
     if (this.shim.datagramMove(this.wildcard.fd, this.bytes, this.peeked, 0, MSG_PEEK) < 0) return 0
     // All traffic to such an address stays with this socket, so it needs whole batches.
     if (this.isRefused()) return this.wildcard.receive()
-    this.called = this.find(endpointAddress(this.peeked, OWN), this.peeked[SCOPE]!)
+    this.localOutlet = this.find(endpointAddress(this.peeked, OWN), this.peeked[SCOPE]!)
     return this.wildcard.receive(1)
   }
 

@@ -89,7 +89,7 @@ export class PortableCarrier implements Carrier {
   readonly trains = new Int32Array(WAITING_MAX * TRAIN_WORDS)
   bytes = NOTHING
   /** `node:dgram` does not report to which address a datagram was sent. */
-  readonly called = null
+  readonly localOutlet = null
   private readonly socket: Socket
   private readonly hasIpv6: boolean
   private readonly events: CarrierEvents

@@ -96,7 +96,7 @@ export class TunnelReceiver {
     if (reads) {
       this.train = 0
       this.end = this.carrier.receive() * TRAIN_WORDS
-      this.tunnel.called = this.carrier.called
+      this.tunnel.localOutlet = this.carrier.localOutlet
     }
     const { trains } = this.carrier
     const { kernel } = this.arena.copies

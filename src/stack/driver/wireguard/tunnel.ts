@@ -58,7 +58,7 @@ export interface TunnelEffects {
   /** Looks up the name of a peer's endpoint, if it has one. The answer goes to {@link Tunnel.setResolvedEndpoints}. */
   lookUp(peer: TunnelPeer): void
   /** Reports that the first initiation of a handshake got no response. */
-  unanswered(peer: TunnelPeer, at: Int32Array): void
+  onUnanswered(peer: TunnelPeer, at: Int32Array): void
   /** Reports that a peer goes on initiating, although it was answered. */
   unconfirmed(peer: TunnelPeer): void
   /** Reports the first session with a peer, or the first after unanswered initiations. */
@@ -74,7 +74,7 @@ export class Tunnel {
   /** The time of the current call, in µs. As an argument it would be allocated for each packet. */
   now = 0
   /** The outlet with the address to which the message of the current call was sent. */
-  called: TunnelOutlet | null = null
+  localOutlet: TunnelOutlet | null = null
   /** No timer is due before this time, in µs. */
   pollAt = NEVER
   private readonly effects: TunnelEffects
@@ -142,7 +142,7 @@ export class Tunnel {
     if (hasPacket && peer.answerDueAt === NEVER)
       peer.answerDueAt = this.deadline(KEEPALIVE_TIMEOUT + REKEY_TIMEOUT + peer.jitter)
     // §6.2: only the initiator renews by time, or both peers would at once.
-    const isOld = session.isInitiator && this.now - session.bornAt >= REKEY_AFTER_TIME
+    const isOld = session.isInitiator && this.now - session.createdAt >= REKEY_AFTER_TIME
     if (isOld || session.counter >= REKEY_AFTER_MESSAGES) this.requestHandshake(peer)
   }
 
@@ -164,13 +164,13 @@ export class Tunnel {
     // §6.2: an initiator that only receives must renew the session, too.
     const { current } = peer
     if (current === null || !current.isInitiator || peer.isRenewing) return
-    if (this.now - current.bornAt < REJECT_AFTER_TIME - KEEPALIVE_TIMEOUT - REKEY_TIMEOUT) return
+    if (this.now - current.createdAt < REJECT_AFTER_TIME - KEEPALIVE_TIMEOUT - REKEY_TIMEOUT) return
     peer.isRenewing = true
     this.requestHandshake(peer)
   }
 
   private isExpired(session: TunnelSession): boolean {
-    return this.now - session.bornAt >= REJECT_AFTER_TIME
+    return this.now - session.createdAt >= REJECT_AFTER_TIME
   }
 
   private onAuthenticSent(peer: TunnelPeer): void {
@@ -182,9 +182,9 @@ export class Tunnel {
   private onAuthenticReceived(peer: TunnelPeer, from: Int32Array, at: number): void {
     peer.answerDueAt = NEVER
     this.postponePersistent(peer)
-    if (this.called !== null) this.called.isProven = true
-    peer.heardAt = this.called
-    if (peer.isCaller) peer.outlet = this.called
+    if (this.localOutlet !== null) this.localOutlet.isProven = true
+    peer.heardAt = this.localOutlet
+    if (peer.isCaller) peer.outlet = this.localOutlet
     if (sameEndpoint(peer.endpoint, 0, from, at)) return
     peer.prefersEndpoint = true
     if (peer.endpoint[ENDPOINT_PORT] !== 0) this.counters['endpoint-changes']++
@@ -271,7 +271,7 @@ export class Tunnel {
     if (typeof verdict === 'string') return verdict
     if (verdict === null)
       return message[0] === INITIATION ? this.respond(message, from) : this.consumeResponse(message, from)
-    this.effects.send(verdict, from, this.called)
+    this.effects.send(verdict, from, this.localOutlet)
     return 'cookies-sent'
   }
 
@@ -296,7 +296,7 @@ export class Tunnel {
     peer.timestamp = timestamp
     peer.initiationAcceptedAt = this.now
     // A server that calls back where it was called from must not end a client's roaming, unless it gets no response.
-    if (this.called !== peer.heardAt || peer.unconfirmed > 0) peer.isCaller = true
+    if (this.localOutlet !== peer.heardAt || peer.unconfirmed > 0) peer.isCaller = true
     peer.receivedBytes += message.length
     this.onAuthenticReceived(peer, from, 0)
     const [index, remoteIndex] = [this.newIndex(), i32le(message, SENDER)]
@@ -417,7 +417,7 @@ export class Tunnel {
   /** §6.4. */
   private retry(peer: TunnelPeer): void {
     const last = peer.attempts.at(-1)
-    if (peer.unanswered === 1 && last !== undefined) this.effects.unanswered(peer, last.to)
+    if (peer.unanswered === 1 && last !== undefined) this.effects.onUnanswered(peer, last.to)
     if (peer.retries++ < RETRIES_MAX) return this.initiate(peer)
     peer.retryAt = NEVER
     peer.keepaliveAt = NEVER

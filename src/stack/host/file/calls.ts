@@ -84,7 +84,7 @@ export class FileCall<T extends number | string = number> {
   }
 
   /** Runs the call on the thread pool. */
-  async later(): Promise<T> {
+  async runAsync(): Promise<T> {
     const shim = shimOrNull()
     if (shim === null) return this.runSync()
     const result = await new Promise<number | string>(resolve => {

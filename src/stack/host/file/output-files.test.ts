@@ -45,7 +45,7 @@ describe('host/file/output-files', () => {
       for (; read < 5; read++) yield Buffer.from('more')
     }
     await full.storeAll(output())
-    expect([read, full.trouble]).toEqual([5, 'ENOSPC'])
+    expect([read, full.errorCode]).toEqual([5, 'ENOSPC'])
   })
 
   it('nothing goes that one of two readers has not read yet', async () => {

@@ -35,8 +35,8 @@ export class OutputFiles {
   private oldest = 0
   private isEnding = false
   /** Code of the error, such as `ENOSPC`, after which the remaining output was discarded. Null if nothing was lost. */
-  trouble: string | null = null
-  onTrouble: (trouble: string) => void = () => {}
+  errorCode: string | null = null
+  onError: (trouble: string) => void = () => {}
 
   constructor(path: string, limits: OutputLimits) {
     this.path = path
@@ -51,10 +51,10 @@ export class OutputFiles {
   async storeAll(output: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       for await (const bytes of output)
-        if (this.trouble === null)
+        if (this.errorCode === null)
           await this.write(bytes).catch((error: NodeJS.ErrnoException) => {
-            this.trouble = error.code ?? error.message
-            this.onTrouble(this.trouble)
+            this.errorCode = error.code ?? error.message
+            this.onError(this.errorCode)
           })
     } catch {
       // The pipe broke when its program exited.

@@ -18,7 +18,7 @@ export interface ProgramControl {
   readonly remainingMs: () => number
   /** When aborted, the program gets SIGINT. */
   readonly interrupt?: AbortSignal
-  readonly onBegan?: (pid: number) => void
+  readonly onStarted?: (pid: number) => void
 }
 
 export type ProgramEnd =
@@ -192,7 +192,7 @@ export class GuardedPrograms {
       return known.end(wasKilledByUs ? { ...update, by: known.killedBy ?? update.by } : update)
     }
     known.began = update
-    known.control.onBegan?.(update.pid)
+    known.control.onStarted?.(update.pid)
   }
 
   /** Handles the guard's death: without it, nothing would enforce the programs' deadlines. */

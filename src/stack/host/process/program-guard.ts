@@ -65,9 +65,9 @@ const NEVER = Number.POSITIVE_INFINITY
 
 interface RunningProgram {
   readonly program: GuardedProgram
-  readonly family: ProcessTree
+  readonly tree: ProcessTree
   untilUs: number
-  by: EndedBy
+  endedBy: EndedBy
   /** When SIGKILL follows SIGTERM. */
   killAtUs: number
   readonly timeoutAtUs: number
@@ -77,56 +77,63 @@ const running = new Map<number, RunningProgram>()
 const outputsByPath = new Map<string, OutputFiles>()
 const report = (update: GuardMessage): void => void process.send?.(update, () => {})
 
-function kill(one: RunningProgram, by: EndedBy): void {
-  if (one.by === 'itself' || by === 'late') one.by = by
+function kill(one: RunningProgram, endedBy: EndedBy): void {
+  if (one.endedBy === 'itself' || endedBy === 'late') one.endedBy = endedBy
   one.killAtUs = 0
-  one.family.signal('SIGKILL')
+  one.tree.signal('SIGKILL')
 }
 
-function stop(one: RunningProgram, by: EndedBy): void {
+function stop(one: RunningProgram, endedBy: EndedBy): void {
   if (one.killAtUs !== NEVER) return
-  one.by = by
+  one.endedBy = endedBy
   one.killAtUs = sharedNowUs() + one.program.graceMs * 1_000
-  one.family.signal('SIGTERM')
+  one.tree.signal('SIGTERM')
 }
 
 function poll(): void {
   const now = sharedNowUs()
   for (const one of running.values()) {
-    if (!one.family.poll()) continue
+    if (!one.tree.poll()) continue
     if (now >= one.untilUs) kill(one, 'late')
-    else if (now >= one.killAtUs) one.family.signal('SIGKILL')
+    else if (now >= one.killAtUs) one.tree.signal('SIGKILL')
     else if (now >= one.untilUs - one.program.warningMs * 1_000) stop(one, 'late')
     else if (now >= one.timeoutAtUs) stop(one, 'timeout')
   }
 }
 
-function start(program: GuardedProgram): { family: ProcessTree; outputs: Map<string, Promise<void>> } {
+function start(program: GuardedProgram): { tree: ProcessTree; outputs: Map<string, Promise<void>> } {
   const outputs = new Map<string, Promise<void>>()
-  if (program.output === null) return { family: startInForeground(program), outputs }
-  const family = startPiped(program)
+  if (program.output === null) return { tree: startInForeground(program), outputs }
+  const tree = startPiped(program)
   for (const name of ['stdout', 'stderr'] as const) {
-    if (family.child.pid === undefined) family[name]?.destroy()
+    if (tree.child.pid === undefined) tree[name]?.destroy()
     else {
       const path = `${program.output.directory}/${name}`
       const files = new OutputFiles(path, program.output.limits)
-      files.onTrouble = errorCode => report({ kind: 'cut', path, trouble: errorCode })
+      files.onError = errorCode => report({ kind: 'cut', path, trouble: errorCode })
       outputsByPath.set(path, files)
-      outputs.set(path, files.storeAll(family[name]))
+      outputs.set(path, files.storeAll(tree[name]))
     }
   }
-  return { family, outputs }
+  return { tree, outputs }
 }
 
 /** @throws the error of `spawn` */
 async function run(id: number, program: GuardedProgram, untilUs: number): Promise<GuardMessage> {
   // The deadline passed while the owner or this process was stopped.
   if (sharedNowUs() >= untilUs) return { kind: 'ended', id, exitCode: -1, by: 'late', outputTrouble: null }
-  const { family, outputs } = start(program)
-  const { child, adopter, exited } = family
+  const { tree, outputs } = start(program)
+  const { child, adopter, exited } = tree
   if (child.pid === undefined) await exited
   const timeoutAtUs = program.timeoutMs === 0 ? NEVER : sharedNowUs() + program.timeoutMs * 1_000
-  const one: RunningProgram = { program, family, untilUs, timeoutAtUs, by: 'itself', killAtUs: NEVER }
+  const one: RunningProgram = {
+    program,
+    tree,
+    untilUs,
+    timeoutAtUs,
+    endedBy: 'itself',
+    killAtUs: NEVER,
+  }
   running.set(id, one)
   report({ kind: 'began', id, pid: child.pid!, adopter })
   const files = [...outputs.keys()].map(path => outputsByPath.get(path)!)
@@ -139,8 +146,8 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
     if (exitCode < 0) await killAdoptedOrphans()
     const stored = Promise.all(outputs.values()).then(() => null)
     const late = await Promise.race([stored, delay(STORE_TIMEOUT_MS, 'ETIMEDOUT', { ref: false })])
-    const outputError = files.map(({ trouble }) => trouble).find(errorCode => errorCode !== null) ?? late
-    return { kind: 'ended', id, exitCode, by: one.by, outputTrouble: outputError }
+    const outputError = files.map(({ errorCode }) => errorCode).find(errorCode => errorCode !== null) ?? late
+    return { kind: 'ended', id, exitCode, by: one.endedBy, outputTrouble: outputError }
   } finally {
     running.delete(id)
     for (const path of outputs.keys()) outputsByPath.delete(path)
@@ -152,16 +159,16 @@ async function run(id: number, program: GuardedProgram, untilUs: number): Promis
  * lease, the wait is unbounded, because the lease is held while any process remains.
  */
 async function killLeftovers(one: RunningProgram): Promise<void> {
-  const { family, program } = one
-  if (!family.poll()) return
-  if (program.output === null) stop(one, one.by)
-  else family.signal('SIGKILL')
+  const { tree, program } = one
+  if (!tree.poll()) return
+  if (program.output === null) stop(one, one.endedBy)
+  else tree.signal('SIGKILL')
   const end = program.output === null ? NEVER : performance.now() + EXIT_TIMEOUT_MS
-  while (family.poll() && performance.now() < end) await delay(POLL_MS / 10)
+  while (tree.poll() && performance.now() < end) await delay(POLL_MS / 10)
 }
 
 async function killAdoptedOrphans(): Promise<void> {
-  const reapers = (): number[] => [...running.values()].map(({ family }) => family.child.pid!)
+  const reapers = (): number[] => [...running.values()].map(({ tree }) => tree.child.pid!)
   const end = performance.now() + EXIT_TIMEOUT_MS
   while (killOrphans(reapers()) && performance.now() < end) await delay(POLL_MS / 10)
 }
@@ -181,7 +188,7 @@ function handleCommand(command: GuardCommand): void {
   const one = running.get(command.id)
   if (one === undefined) return
   if (command.kind === 'until') one.untilUs = command.untilUs
-  else if (command.kind === 'interrupt') one.family.interrupt()
+  else if (command.kind === 'interrupt') one.tree.interrupt()
   else if (command.kind === 'stop') stop(one, 'stop')
   else kill(one, 'kill')
 }

@@ -398,7 +398,7 @@ export class Balancer implements FrontEnd {
     const { flows } = this
     const flow = flows.add(packet, ports, protocol, state, backend, now)
     const back = this.loadReplyAddresses(packet, ports, backend, port)
-    flows.join(flow, flows.add(this.scratch, back, protocol, state, ~backend, now))
+    flows.pair(flow, flows.add(this.scratch, back, protocol, state, ~backend, now))
     return flow
   }
 

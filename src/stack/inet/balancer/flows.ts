@@ -166,7 +166,7 @@ export class Flows {
   /**
    * Pairs two flows as the two directions of a connection. Each flow's new ports are the other flow's ports, swapped.
    */
-  join(at: number, reverse: number): void {
+  pair(at: number, reverse: number): void {
     const { words } = this
     const [ports, backPorts] = [words[at + PORTS]!, words[reverse + PORTS]!]
     words[at + PARTNER] = reverse

@@ -47,8 +47,8 @@ export interface CustomConnectionOwner {
   readonly evictable: Set<CustomConnection>
   settings(given: unknown, before: ConnectionSettings): ConnectionSettings
   retryLater(q: AnyQueue): void
-  arrived(connection: CustomConnection): void
-  forget(connection: CustomConnection): void
+  onEstablished(connection: CustomConnection): void
+  remove(connection: CustomConnection): void
 }
 
 export class CustomConnection implements ConnectionEnd {
@@ -285,7 +285,7 @@ export class CustomConnection implements ConnectionEnd {
     this.isOpen = true
     this.restartKeepAlive()
     if (this.isClient) this.report(tpi.CONN_CON)
-    else this.owner.arrived(this)
+    else this.owner.onEstablished(this)
   }
 
   end(reason: CloseReason): void {
@@ -309,7 +309,7 @@ export class CustomConnection implements ConnectionEnd {
     if (this.isDiscarded) return
     this.isDiscarded = true
     this.timers.close()
-    this.owner.forget(this)
+    this.owner.remove(this)
   }
 
   private report(primitive: number): void {

@@ -198,7 +198,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   // ---- calls of connections
 
-  arrived(connection: CustomConnection): void {
+  onEstablished(connection: CustomConnection): void {
     this.evictable.delete(connection)
     const listener = this.listenerAt(connection.path, connection.local.port)
     // The backlog was checked when the handshake began; a burst may exceed it, within the table's bound.
@@ -206,7 +206,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     else listener.add(connection)
   }
 
-  forget(connection: CustomConnection): void {
+  remove(connection: CustomConnection): void {
     this.table.delete(connection.path)
     this.evictable.delete(connection)
     if (connection.carrier !== this.carrier) connection.carrier.close()

@@ -77,5 +77,5 @@ function learn(
   const { neighbours, now } = ether
   const entry = isReply ? neighbours.find(0, 0, MAPPED_WORD, sender) : -1
   if (entry >= 0) neighbours.onAdvertisement(entry, high, low, true, true, now)
-  else neighbours.noteReachable(0, 0, MAPPED_WORD, sender, high, low, toUs && !isReply, now)
+  else neighbours.onUnsolicited(0, 0, MAPPED_WORD, sender, high, low, toUs && !isReply, now)
 }

@@ -22,11 +22,11 @@ beforeEach(() => {
     {
       probe: report('probe'),
       announce: report('announce'),
-      lost: address => {
+      onAddressLost: address => {
         report('lost')(address)
         claims.remove(address)
       },
-      defended: report('defended'),
+      onAddressDefended: report('defended'),
       schedule: () => {},
     },
     new Prng(1),

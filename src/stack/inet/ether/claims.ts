@@ -11,7 +11,7 @@ export type ClaimPhase = 'probing' | 'announcing' | 'held'
 /** An address of ours on the link. */
 export interface AddressClaim {
   readonly address: IpAddress
-  readonly manner: ClaimMode
+  readonly mode: ClaimMode
   phase: ClaimPhase
   /** Probes or announcements sent in this phase. */
   sent: number
@@ -20,7 +20,7 @@ export interface AddressClaim {
   /** When the last one was sent; -1 for never. */
   sentAt: number
   /** When it was last defended. */
-  defended: number
+  defendedAt: number
   /** Next step of an early announcement: `asks` probes, `tells` announces. Null once the usual probing applies. */
   eager: 'asks' | 'tells' | null
 }
@@ -41,9 +41,9 @@ export interface ClaimHost {
   /** Announces to all neighbours that the address is ours. */
   announce(address: IpAddress): void
   /** Another host had the address first, so the address must be removed. */
-  lost(address: IpAddress, macHigh: number, macLow: number): void
+  onAddressLost(address: IpAddress, macHigh: number, macLow: number): void
   /** Another host uses an address of ours, or wants to, and we have defended it. */
-  defended(address: IpAddress, macHigh: number, macLow: number): void
+  onAddressDefended(address: IpAddress, macHigh: number, macLow: number): void
   /** Requests a call to {@link Claims.expire} no later than `at`. */
   schedule(at: number): void
 }
@@ -86,7 +86,7 @@ export class Claims {
 
   add(address: IpAddress, now: number, mode: ClaimMode = 'usual'): void {
     const first = this.firstStep(mode, now)
-    this.list.push({ address, manner: mode, sentAt: -1, defended: -1, ...first })
+    this.list.push({ address, mode, sentAt: -1, defendedAt: -1, ...first })
     if (first.due >= 0) this.host.schedule(first.due)
   }
 
@@ -94,7 +94,7 @@ export class Claims {
   linkUp(now: number): void {
     for (const claim of this.list) {
       if (claim.sentAt < 0) continue
-      Object.assign(claim, this.firstStep(claim.manner, Math.max(now, claim.sentAt + ANNOUNCE_INTERVAL)))
+      Object.assign(claim, this.firstStep(claim.mode, Math.max(now, claim.sentAt + ANNOUNCE_INTERVAL)))
       this.host.schedule(claim.due)
     }
   }
@@ -133,16 +133,16 @@ export class Claims {
    * @param macHigh - that host's hardware address
    */
   onConflict(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
-    if (claim.phase === 'probing') return this.host.lost(claim.address, macHigh, macLow)
+    if (claim.phase === 'probing') return this.host.onAddressLost(claim.address, macHigh, macLow)
     // RFC 5227 §2.4 c: keep a configured address, but limit defences so that two claimants do not flood the link.
     if (!isDefenceDue(claim, now)) return
     this.host.announce(claim.address)
-    this.host.defended(claim.address, macHigh, macLow)
+    this.host.onAddressDefended(claim.address, macHigh, macLow)
   }
 
   /** RFC 4862 §5.4.3: another host has probed an address of ours, and we answered that it is in use. */
-  refused(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
-    if (isDefenceDue(claim, now)) this.host.defended(claim.address, macHigh, macLow)
+  onProbeAnswered(claim: AddressClaim, macHigh: number, macLow: number, now: number): void {
+    if (isDefenceDue(claim, now)) this.host.onAddressDefended(claim.address, macHigh, macLow)
   }
 
   /** Sends what is due. @returns when to call again, or -1 */
@@ -177,7 +177,7 @@ export class Claims {
     const isLast = claim.sent >= ANNOUNCEMENTS
     if (isLast) claim.phase = 'held'
     if (!isLast) claim.due = now + ANNOUNCE_INTERVAL
-    else claim.due = claim.manner === 'shared' ? now + REFRESH_INTERVAL : -1
+    else claim.due = claim.mode === 'shared' ? now + REFRESH_INTERVAL : -1
   }
 
   /** It leaves `sentAt` alone, so that it does not delay the announcement on a link that comes up. */
@@ -204,7 +204,7 @@ export class Claims {
 
 /** Whether the address may be defended again. If so, records the time. */
 function isDefenceDue(claim: AddressClaim, now: number): boolean {
-  if (claim.defended >= 0 && now - claim.defended < DEFEND_INTERVAL) return false
-  claim.defended = now
+  if (claim.defendedAt >= 0 && now - claim.defendedAt < DEFEND_INTERVAL) return false
+  claim.defendedAt = now
   return true
 }

@@ -35,14 +35,14 @@ beforeEach(() => {
         ]
         log.push(what.filter(text => text !== '').join(' '))
       },
-      changed: why => {
-        const address = client.held?.address ?? 0
+      onLeaseChange: why => {
+        const address = client.activeLease?.address ?? 0
         if (address === held) return
         if (held !== 0) log.push(`unbound: ${why}`)
         if (address !== 0) log.push(`bound ${formatV4Word(address)}`)
         held = address
       },
-      refused: (server, _address, isHeeded) =>
+      onNak: (server, _address, isHeeded) =>
         log.push(`${isHeeded ? 'refused' : 'disputed'} by ${formatV4Word(server)}`),
       schedule: () => {},
     },

@@ -20,9 +20,9 @@ export interface DhcpHost {
   /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void
   /** Called when {@link DhcpClient.held} has changed. @param why - the reason, should an address be gone */
-  changed(why: string): void
+  onLeaseChange(why: string): void
   /** Reports a refusal, at most twice per request. @param isHeeded - false if another server was asked */
-  refused(server: number, address: number, isHeeded: boolean): void
+  onNak(server: number, address: number, isHeeded: boolean): void
   /** Requests a call to {@link DhcpClient.expire} no later than `at`. */
   schedule(at: number): void
 }
@@ -52,7 +52,7 @@ export class DhcpClient {
   /** The lease or offer that the latest request asked for. */
   lease: DhcpReply | null = null
   /** The lease in use. It stays in use while the client looks for a server (RFC 2131 §3.7). */
-  held: DhcpReply | null = null
+  activeLease: DhcpReply | null = null
   private readonly host: DhcpHost
   private readonly random: Random
   private xid = 0
@@ -91,9 +91,9 @@ export class DhcpClient {
   /** Starts with an earlier incarnation's lease, valid until it ends or a server refuses it (RFC 2131 §3.2). */
   resume(lease: DhcpReply, endsAt: number, now: number): void {
     this.begin('rebooting', now)
-    this.lease = this.held = lease
+    this.lease = this.activeLease = lease
     this.expiresAt = lease.leaseSeconds === FOR_EVER ? 0 : endsAt
-    this.host.changed('')
+    this.host.onLeaseChange('')
     this.sendRequest(now)
   }
 
@@ -101,7 +101,7 @@ export class DhcpClient {
   linkUp(now: number): void {
     if (this.state === 'idle') return
     if (this.state === 'bound') this.begin('rebooting', now)
-    this.enter(this.held === null ? 'selecting' : 'rebooting')
+    this.enter(this.activeLease === null ? 'selecting' : 'rebooting')
     this.isDisputed = false
     this.wait(now, Math.max(0, this.notBefore - now))
   }
@@ -109,7 +109,7 @@ export class DhcpClient {
   /** Resets the client without notifying the host. */
   clear(): void {
     this.state = 'idle'
-    this.lease = this.held = null
+    this.lease = this.activeLease = null
     this.due = -1
   }
 
@@ -132,7 +132,7 @@ export class DhcpClient {
     this.awaitsOffer = true
     this.wait(now, this.retryDelay(this.attempts++))
     // A server that has forgotten the lease may still give the same address.
-    this.send(DHCP_DISCOVER, now, { requested: this.held?.address ?? 0 })
+    this.send(DHCP_DISCOVER, now, { requested: this.activeLease?.address ?? 0 })
   }
 
   /** Call it last: a server within the process may answer at once. */
@@ -148,7 +148,7 @@ export class DhcpClient {
   }
 
   private wait(now: number, delay: number): void {
-    const ends = this.held !== null && this.expiresAt !== 0
+    const ends = this.activeLease !== null && this.expiresAt !== 0
     this.due = ends ? Math.min(now + delay, this.expiresAt) : now + delay
     this.host.schedule(this.due)
   }
@@ -183,15 +183,15 @@ export class DhcpClient {
    */
   private onNak(server: number, lease: DhcpReply, now: number): void {
     if (server === 0 || server === lease.server) {
-      this.host.refused(server, lease.address, true)
+      this.host.onNak(server, lease.address, true)
       if (this.state === 'requesting') this.markUnreliable(lease.server)
       this.begin('selecting', now)
-      if (lease.address === this.held?.address) this.dropLease('the server refused to renew the lease')
+      if (lease.address === this.activeLease?.address) this.dropLease('the server refused to renew the lease')
       return this.wait(now, this.retryDelay(this.naks++))
     }
     if (this.isDisputed) return
     this.isDisputed = true
-    this.host.refused(server, lease.address, false)
+    this.host.onNak(server, lease.address, false)
     // If any server was asked, this may be another network. The lease's own server has until the next retry to answer.
     if (this.selectedServer === 0) this.wait(now, Math.min(this.due - now, RETRY_FIRST))
   }
@@ -203,7 +203,7 @@ export class DhcpClient {
   private onAck(lease: DhcpReply, now: number): void {
     if (this.state === 'renewing') this.conflicts = 0
     this.enter('bound')
-    this.lease = this.held = lease
+    this.lease = this.activeLease = lease
     this.isDisputed = false
     this.naks = 0
     this.unreliable = []
@@ -217,18 +217,18 @@ export class DhcpClient {
       this.rebindAt = now + within(rebindingSeconds, 0.875)
       this.wait(now, Math.min(within(renewalSeconds, 0.5), this.rebindAt - now))
     }
-    this.host.changed('the server changed the lease')
+    this.host.onLeaseChange('the server changed the lease')
   }
 
   private dropLease(reason: string): void {
-    this.held = null
-    this.host.changed(reason)
+    this.activeLease = null
+    this.host.onLeaseChange(reason)
   }
 
   /** Another host has the address that the server gave. */
   decline(now: number): void {
-    if (this.held === null) return
-    const { address, server } = this.held
+    if (this.activeLease === null) return
+    const { address, server } = this.activeLease
     const pause = ++this.conflicts < CONFLICTS_MAX ? DECLINED_WAIT : RETRY_MAX
     this.dropLease('another host has it')
     this.begin('selecting', now)
@@ -240,7 +240,7 @@ export class DhcpClient {
   /** Sends the request for the current state and schedules its retransmission. */
   private sendRequest(now: number): void {
     const { state } = this
-    if (state !== 'requesting') this.lease = this.held
+    if (state !== 'requesting') this.lease = this.activeLease
     const { address, server } = this.lease!
     this.selectedServer = state === 'requesting' || state === 'renewing' ? server : 0
     this.isDisputed = false
@@ -262,7 +262,7 @@ export class DhcpClient {
 
   private onTimeout(now: number): void {
     const hasEnded = this.expiresAt !== 0 && now >= this.expiresAt
-    if (this.held !== null && (hasEnded || (this.isDisputed && this.selectedServer === 0))) {
+    if (this.activeLease !== null && (hasEnded || (this.isDisputed && this.selectedServer === 0))) {
       this.dropLease(
         hasEnded ? 'the lease has ended, and no server answers' : 'a server of this network refused it',
       )

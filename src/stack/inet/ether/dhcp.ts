@@ -66,13 +66,15 @@ export class Dhcp implements DhcpHost, AddressSource {
     return this.client.state
   }
 
-  get held(): DhcpReply | null {
-    return this.client.held
+  get activeLease(): DhcpReply | null {
+    return this.client.activeLease
   }
 
   get lease(): DhcpReply | null {
-    const { held } = this
-    return held !== null && this.ether.learned?.has(formatV4Word(held.address)) ? held : null
+    const { activeLease } = this
+    return activeLease !== null && this.ether.learned?.has(formatV4Word(activeLease.address))
+      ? activeLease
+      : null
   }
 
   linkUp(now: number): void {
@@ -91,16 +93,16 @@ export class Dhcp implements DhcpHost, AddressSource {
     this.ether.schedule(at)
   }
 
-  lost(): void {
+  onAddressLost(): void {
     this.client.decline(this.ether.ip.now())
   }
 
-  changed(reason: string): void {
-    if (this.held === null) this.store?.write(null)
+  onLeaseChange(reason: string): void {
+    if (this.activeLease === null) this.store?.write(null)
     this.ether.learned?.update(reason)
   }
 
-  refused(server: number, address: number, isAccepted: boolean): void {
+  onNak(server: number, address: number, isAccepted: boolean): void {
     const subject = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
     const next = isAccepted
       ? "if this goes on, see that server's log"
@@ -110,10 +112,10 @@ export class Dhcp implements DhcpHost, AddressSource {
 
   /** Called when the client looks for any server. If it still has a lease, its requests for that went unanswered. */
   private logUnconfirmed(): void {
-    const { held } = this
-    if (held === null || held === this.unconfirmed) return
-    this.unconfirmed = held
-    const text = `no DHCP server confirms the lease of ${formatV4Word(held.address)}`
+    const { activeLease } = this
+    if (activeLease === null || activeLease === this.unconfirmed) return
+    this.unconfirmed = activeLease
+    const text = `no DHCP server confirms the lease of ${formatV4Word(activeLease.address)}`
     this.log('warn', 'ether.dhcp-unconfirmed', `${text}; it stays in use, but this may be another network`)
   }
 
@@ -160,12 +162,12 @@ export class Dhcp implements DhcpHost, AddressSource {
     if (reply === null) return ether.drop(pulledUp, 'dhcp-ignored')
     freemsg(pulledUp)
     ether.counters['dhcp-in']++
-    const before = this.held
+    const before = this.activeLease
     this.client.onReply(reply, ether.ip.now())
-    const { held } = this
-    if (held === null || held === before) return
-    this.store?.write(held)
-    if (before !== null) this.logChanges(before, held)
+    const { activeLease } = this
+    if (activeLease === null || activeLease === before) return
+    this.store?.write(activeLease)
+    if (before !== null) this.logChanges(before, activeLease)
   }
 
   private read(mp: Mblk): DhcpReply | null {

@@ -290,7 +290,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     }
   }
 
-  answered(entry: number): void {
+  onConfirmed(entry: number): void {
     this.deadGateways.onConfirmed(this.neighbours.address(entry))
     this.onNeighbour?.(entry, true)
   }
@@ -318,7 +318,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     }
   }
 
-  evicted(entry: number): void {
+  onEvicted(entry: number): void {
     this.counters['neighbours-evicted']++
     this.overflows.delete(entry)
     this.counters['waiting-dropped'] += this.waiting.drop(entry)
@@ -334,7 +334,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     else sendAdvertisement(this, words, null, this.ip.forwarding, true)
   }
 
-  lost(address: IpAddress, macHigh: number, macLow: number): void {
+  onAddressLost(address: IpAddress, macHigh: number, macLow: number): void {
     const { ip, link } = this
     if (link === null) return
     this.counters['addresses-lost']++
@@ -347,7 +347,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
       'ether.duplicate',
       `${link.name}: ${formatMac(macHigh, macLow)} has the address ${text} already, so this node gave it up; give one of them another address`,
     )
-    if (isLeased) this.dhcp?.lost()
+    if (isLeased) this.dhcp?.onAddressLost()
     else this.learned?.update()
   }
 
@@ -363,7 +363,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     return () => void this.tryToAdd(link, formatPrefix(prefix), 'ether.not-configured')
   }
 
-  defended(address: IpAddress, macHigh: number, macLow: number): void {
+  onAddressDefended(address: IpAddress, macHigh: number, macLow: number): void {
     this.counters['addresses-defended']++
     const isVirtual = this.ip.addresses.all.some(
       each => each.role === 'virtual' && sameAddress(each.prefix.address, address),

@@ -53,7 +53,7 @@ export class LearnedLink implements LearnedConfiguration {
   update(reason?: string): void {
     const { dhcp, ip, link, lostAddresses: lost, mac, slaac } = this.ether
     if (link === null) return
-    const lease = dhcp?.held ?? null
+    const lease = dhcp?.activeLease ?? null
     const statements = slaac?.statements ?? { all: [], attachment: 0 }
     const identity = { name: link.name, zone: link.zone, mac, lost }
     const wanted = deriveConfiguration(identity, lease, statements, ip.now())

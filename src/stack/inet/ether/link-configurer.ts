@@ -36,7 +36,7 @@ export interface AddressSource {
   /** A state of RFC 2131 §4.4, such as `bound`. */
   readonly state: string
   /** The lease that a server has granted. */
-  readonly held: DhcpReply | null
+  readonly activeLease: DhcpReply | null
   /** The same, if IP has accepted its address. */
   readonly lease: DhcpReply | null
   /** Called when the link has been linked below IP. */
@@ -48,7 +48,7 @@ export interface AddressSource {
   /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number
   /** Called when another host turns out to use the leased address. */
-  lost(): void
+  onAddressLost(): void
   /** @param mp - consumed: a packet from the address server */
   input(mp: Mblk): void
   describe(): Record<string, unknown>

@@ -89,7 +89,7 @@ function onRouterAdvertisement(ether: Ether, mp: Mblk, end: number): void {
   // The frame's source need not be the address at which the router receives, so only the option counts.
   const { mac } = advertisement
   if (mac === null) ether.onUnsolicited(router)
-  else ether.neighbours.noteReachable(...router, mac.high, mac.low, true, ether.now)
+  else ether.neighbours.onUnsolicited(...router, mac.high, mac.low, true, ether.now)
   if (ether.link !== null) ether.slaac.onAdvertisement(router, advertisement, ether.ip.now())
 }
 
@@ -156,10 +156,10 @@ function onSolicitation(ether: Ether, mp: Mblk, end: number, high: number, low: 
     // RFC 4862 §5.4.3: if two hosts probe the same address, both give it up; a host that holds it answers.
     if (claim.phase === 'probing') return ether.claims.onConflict(claim, high, low, ether.now)
     sendAdvertisement(ether, claim.address.words, null, isRouter, true)
-    return ether.claims.refused(claim, high, low, ether.now)
+    return ether.claims.onProbeAnswered(claim, high, low, ether.now)
   }
   const mac = macAt === 0 ? { high, low } : { high: u16(bytes, macAt), low: i32(bytes, macAt + 2) }
-  if (macAt > 0) ether.neighbours.noteReachable(...source, mac.high, mac.low, true, ether.now)
+  if (macAt > 0) ether.neighbours.onUnsolicited(...source, mac.high, mac.low, true, ether.now)
   // Neither an address that is still being probed (RFC 4429 §3.3) nor an anycast address (RFC 4861 §7.2.7) may
   // override another host's entry.
   const override = claim !== null && claim.phase !== 'probing'

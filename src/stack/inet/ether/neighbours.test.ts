@@ -24,8 +24,8 @@ beforeEach(() => {
       solicit: (entry, wasKnown) => log.push(`${wasKnown ? 'ask' : 'ask all for'} ${entry}`),
       resolved: report('resolved'),
       unresolved: report('unresolved'),
-      evicted: report('evicted'),
-      answered: () => {},
+      onEvicted: report('evicted'),
+      onConfirmed: () => {},
       onUnsolicited: () => {},
       schedule: () => {},
     },
@@ -120,18 +120,18 @@ describe('ether/neighbours', () => {
   })
 
   it('RFC 826: who is heard is updated, and remembered only if he talks to us', () => {
-    table.noteReachable(0, 0, MAPPED_WORD, PEER, ...MAC, false, now)
+    table.onUnsolicited(0, 0, MAPPED_WORD, PEER, ...MAC, false, now)
     expect(find()).toBe(-1)
-    table.noteReachable(0, 0, MAPPED_WORD, PEER, ...MAC, true, now)
+    table.onUnsolicited(0, 0, MAPPED_WORD, PEER, ...MAC, true, now)
     expect(state(find())).toBe('stale')
-    table.noteReachable(0, 0, MAPPED_WORD, PEER, 0x0200, 9, false, now)
+    table.onUnsolicited(0, 0, MAPPED_WORD, PEER, 0x0200, 9, false, now)
     expect(table.macLow(find())).toBe(9)
     expect(log).toEqual([])
   })
 
   it('who is heard while he is asked for needs not answer', () => {
     const entry = ask()
-    table.noteReachable(0, 0, MAPPED_WORD, PEER, ...MAC, false, now)
+    table.onUnsolicited(0, 0, MAPPED_WORD, PEER, ...MAC, false, now)
     expect([log.at(-1), state(entry)]).toEqual([`resolved ${entry}`, 'stale'])
   })
 

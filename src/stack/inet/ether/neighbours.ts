@@ -74,7 +74,7 @@ export interface NeighbourHost {
   /** The MAC address is resolved, so queued packets can be sent. */
   resolved(entry: number): void
   /** The neighbour has answered, so it is reachable. */
-  answered(entry: number): void
+  onConfirmed(entry: number): void
   /** The entry has a new hardware address. */
   moved?(entry: number): void
   /** A neighbour announced its MAC address unsolicited. */
@@ -82,7 +82,7 @@ export interface NeighbourHost {
   /** No answer came: packets that wait for the entry cannot be sent. The entry itself is gone. */
   unresolved(entry: number): void
   /** The entry was evicted. Its queued packets must be dropped. */
-  evicted(entry: number): void
+  onEvicted(entry: number): void
   /** Requests a call to {@link Neighbours.expire} no later than `at`. */
   schedule(at: number): void
 }
@@ -216,7 +216,7 @@ export class Neighbours {
       words[at + GIVEN_LOW] = mac.low
       this.setMac(entry, mac.high, mac.low)
       // It may be a gateway that counts as dead.
-      this.host.answered(entry)
+      this.host.onConfirmed(entry)
       if (state === STATE_INCOMPLETE) this.host.resolved(entry)
     }
   }
@@ -252,7 +252,7 @@ export class Neighbours {
    * receives our packets.
    * @param add - create an entry if the neighbour has none yet
    */
-  noteReachable(
+  onUnsolicited(
     w0: number,
     w1: number,
     w2: number,
@@ -306,7 +306,7 @@ export class Neighbours {
     this.reachableUntil[entry] = now + REACHABLE_US / 2 + this.random.below(REACHABLE_US)
     this.confirmedAt[entry] = now
     this.enter(entry, STATE_REACHABLE, now + FORGET_US)
-    this.host.answered(entry)
+    this.host.onConfirmed(entry)
   }
 
   /** Forgets the learned hardware addresses, because the link may be on another network now. Packets that wait stay queued. */
@@ -417,7 +417,7 @@ export class Neighbours {
     let victim = 0
     for (let entry = 1; entry < this.end; entry++) if (this.isEvictedBefore(entry, victim)) victim = entry
     this.remove(victim)
-    this.host.evicted(victim)
+    this.host.onEvicted(victim)
   }
 
   private isEvictedBefore(a: number, b: number): boolean {

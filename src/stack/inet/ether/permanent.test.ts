@@ -103,7 +103,7 @@ describe('ether with permanent neighbours', () => {
     start({ neighbours })
     const table = f.ether.neighbours
     for (let i = 0; i < NEIGHBOURS_MAX; i++)
-      table.noteReachable(0, 0, MAPPED_WORD, 0x0a000000 + i, 2, i, true, 1e9)
+      table.onUnsolicited(0, 0, MAPPED_WORD, 0x0a000000 + i, 2, i, true, 1e9)
     for (const isUp of [false, true]) f.ether.setCarrier(isUp)
     f.test.advance(seconds(5))
     expect([...table.entries(0)].map(({ state }) => state)).toEqual(Array(PERMANENT_MAX).fill('permanent'))

@@ -227,7 +227,7 @@ describe('ether: the carrier is back', () => {
 
   it('a duplicate is remembered only as long as its prefix', () => {
     const { ether, ip } = node
-    ether.lost(
+    ether.onAddressLost(
       ip.addresses.all.find(({ prefix }) => prefix.address.words[1] === 0x10000)!.prefix.address,
       2,
       9,
@@ -242,7 +242,7 @@ describe('ether: the carrier is back', () => {
     const { ether, ip } = node
     const before = routes('2001:db8:1::/64')
     const { prefix } = ip.addresses.all.find(({ prefix }) => prefix.address.words[1] === 0x10000)!
-    ether.lost(prefix.address, 2, 9)
+    ether.onAddressLost(prefix.address, 2, 9)
     expect([addresses(), routes('2001:db8:1::/64').length]).toEqual([[own(2)], 1])
     node.plug(lan)
     node.pass(10)

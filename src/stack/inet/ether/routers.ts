@@ -77,7 +77,7 @@ export interface RouterStatements {
 export interface RouterHost {
   solicitRouters(): void
   /** Called when the statements may have changed, or one of their lifetimes has ended. */
-  changed(): void
+  onChange(): void
   /** Requests a call to {@link Routers.expire} no later than `at`. */
   schedule(at: number): void
 }
@@ -123,16 +123,16 @@ export class Routers {
 
   /** @param router - the sender, a link-local address */
   onAdvertisement(router: AddressWords, advertisement: Advertisement, now: number): void {
-    const { lifetimeSeconds: seconds, preference, routes, mtu, hopLimit } = advertisement
+    const { lifetimeSeconds, preference, routes, mtu, hopLimit } = advertisement
     const prefixes = advertisement.prefixes.filter(isUsable).map(withoutHostBits)
     const mac = JSON.stringify(advertisement.mac)
     // RFC 4861 §6.3.7: solicit at least once, so that all routers answer.
-    if (this.solicitations > 0 && seconds > 0) this.solicitAt = Infinity
+    if (this.solicitations > 0 && lifetimeSeconds > 0) this.solicitAt = Infinity
     if (this.lastRaAttachment !== this.attachment) this.staleUntil = now + STALE_WAIT
     this.lastRaAttachment = this.attachment
     this.detectSameNetwork(router, mac, prefixes)
     // RFC 4191 §3.1: a route option for ::/0 overrides the router lifetime and preference in the header.
-    const own: AdvertisedRoute = { words: [0, 0, 0, 0], length: 0, preference, seconds }
+    const own: AdvertisedRoute = { words: [0, 0, 0, 0], length: 0, preference, lifetimeSeconds }
     for (const route of (routes.some(({ length }) => length === 0) ? routes : [own, ...routes]).filter(
       isUsable,
     )) {
@@ -140,7 +140,7 @@ export class Routers {
       this.record(
         [route.words, route.length, router],
         { ...route, kind, router, mac },
-        route.seconds * SECOND,
+        route.lifetimeSeconds * SECOND,
         now,
       )
     }
@@ -149,8 +149,9 @@ export class Routers {
       ['server', advertisement.servers],
       ['search', advertisement.search],
     ] as const)
-      for (const { name, seconds } of names) this.record(name, { kind, name }, seconds * SECOND, now)
-    const lifetime = (seconds || PARAMETER_SECONDS) * SECOND
+      for (const { name, lifetimeSeconds: seconds } of names)
+        this.record(name, { kind, name }, seconds * SECOND, now)
+    const lifetime = (lifetimeSeconds || PARAMETER_SECONDS) * SECOND
     if (mtu >= IPV6_MTU_MIN) this.record('', { kind: 'mtu', value: mtu }, lifetime, now)
     if (hopLimit > 0) this.record('', { kind: 'hop-limit', value: hopLimit }, lifetime, now)
     this.prune(now)
@@ -226,7 +227,7 @@ export class Routers {
     )
     this.changeAt = Math.min(...ends.filter(at => at > now))
     if (this.changeAt < Infinity) this.host.schedule(this.changeAt)
-    this.host.changed()
+    this.host.onChange()
   }
 
   /** Runs due actions. @returns when to call again, or -1 */

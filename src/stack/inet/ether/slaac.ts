@@ -17,7 +17,7 @@ export const makeRouters = (ether: Ether): Routers =>
       solicitRouters: () => {
         if (ether.hasCarrier) sendRouterSolicitation(ether, sourceOf(ether))
       },
-      changed: () => ether.learned?.update(),
+      onChange: () => ether.learned?.update(),
       schedule: at => ether.schedule(at),
     },
     ether.ip.runtime.identity,

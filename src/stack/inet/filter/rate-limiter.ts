@@ -8,7 +8,7 @@ export interface RateLimiterOptions {
   /** Packets or bytes that the bucket holds. */
   readonly burst: number
   /** Matches the packets that exceed the rate, instead of the others. */
-  readonly isOver?: boolean
+  readonly isInverted?: boolean
   readonly isBytes?: boolean
   readonly text?: string
 }
@@ -22,9 +22,9 @@ export class RateLimiter {
   private readonly burst: number
   private bucket: Float64Array = Float64Array.of(Number.NEGATIVE_INFINITY, 0)
 
-  constructor({ rate, seconds, burst, isOver = false, isBytes = false, text = '' }: RateLimiterOptions) {
+  constructor({ rate, seconds, burst, isInverted = false, isBytes = false, text = '' }: RateLimiterOptions) {
     this.text = text
-    this.isOver = isOver
+    this.isOver = isInverted
     this.isBytes = isBytes
     this.costUs = (seconds * 1_000_000) / rate
     this.burst = burst

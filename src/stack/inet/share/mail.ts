@@ -56,7 +56,7 @@ export class Mail {
     this.doorbells = new Int32Array(bells)
   }
 
-  get isWaiting(): boolean {
+  get hasPending(): boolean {
     const { from } = this
     for (let i = 0; i < from.length; i++) if (from[i]!.peek() >= 0) return true
     return false
@@ -84,6 +84,6 @@ export class Mail {
     const { value } = waitAsync(bells, at, ASLEEP)
     void Promise.resolve(value).then(wake)
     // A record that was published before the bell was set did not ring it.
-    if (this.isWaiting) this.ringDoorbell(this.index)
+    if (this.hasPending) this.ringDoorbell(this.index)
   }
 }

@@ -63,7 +63,7 @@ describe('share/ring', () => {
       const woken = new Promise<void>(resolve => second.sleep(resolve))
       if (when === 'after') send()
       await woken
-      expect(second.isWaiting).toBe(true)
+      expect(second.hasPending).toBe(true)
     },
   )
 })

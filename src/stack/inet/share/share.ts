@@ -97,7 +97,7 @@ export class StackShare implements Sharing {
 
   /** For a loop that polls. @returns whether a record waits; the run queue then takes it */
   readonly poll = (): boolean => {
-    if (!this.mail.isWaiting) return false
+    if (!this.mail.hasPending) return false
     qenable(WR(this.stream.bottom))
     return true
   }
@@ -244,7 +244,7 @@ export class StackShare implements Sharing {
           ring.release(at)
         }
     }
-    if (mail.isWaiting) return qenable(q)
+    if (mail.hasPending) return qenable(q)
     if (this.isAsleep) return
     this.isAsleep = true
     mail.sleep(this.wake)

@@ -25,7 +25,7 @@ export interface TcpHost {
    */
   transmit(mp: Mblk): void
   /** The path for a connection's next segment, if it needs no {@link transmit}. See {@link IpFastPath.takes}. */
-  straightFor?(tcb: Tcb, largestBytes: number): IpFastPath | null
+  fastPathFor?(tcb: Tcb, largestBytes: number): IpFastPath | null
   /** Whether the link can accept more segments. If not, the host must call {@link Tcp.resume} when it can. */
   hasRoom(): boolean
   /** Requests one call to {@link Tcp.flush}, after the programs have run. */

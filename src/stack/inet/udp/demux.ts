@@ -22,7 +22,7 @@ const BUCKETS_MIN = 64
 /** The endpoints of one port. */
 class PortEntry {
   /** Unconnected endpoints, the most recently bound first. */
-  open: UdpState | null = null
+  unconnected: UdpState | null = null
   /** Connected endpoints. */
   connected: UdpState | null = null
 }
@@ -102,7 +102,7 @@ export class Demux {
     const port = words[at + LOCAL_PORT]!
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
-    let e = after === null ? entry.open : after.nextOnPort
+    let e = after === null ? entry.unconnected : after.nextOnPort
     if (after?.connected !== true) {
       while (
         e !== null &&
@@ -119,7 +119,7 @@ export class Demux {
 
   private firstUnconnected(port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
-    return entry === null ? null : entry.open
+    return entry === null ? null : entry.unconnected
   }
 
   private hash(r0: number, r1: number, r3: number, remotePort: number, localPort: number): number {
@@ -148,7 +148,7 @@ export class Demux {
   findConflict(e: UdpState, port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
-    for (let other = entry.open; other !== null; other = other.nextOnPort) {
+    for (let other = entry.unconnected; other !== null; other = other.nextOnPort) {
       if (bindsConflict(e, other)) return other
     }
     for (let other = entry.connected; other !== null; other = other.nextOnPort) {
@@ -169,8 +169,8 @@ export class Demux {
       if (++this.connectedCount > this.buckets.length) this.grow()
       this.hashConnected(e)
     } else {
-      e.nextOnPort = entry.open
-      entry.open = e
+      e.nextOnPort = entry.unconnected
+      entry.unconnected = e
     }
     this.bound.add(e)
   }
@@ -185,10 +185,10 @@ export class Demux {
       this.unhashConnected(e)
       this.connectedCount--
     } else {
-      entry.open = without(entry.open, e)
+      entry.unconnected = without(entry.unconnected, e)
     }
     e.nextOnPort = null
-    if (entry.open === null && entry.connected === null) page[e.port & 0xff] = null
+    if (entry.unconnected === null && entry.connected === null) page[e.port & 0xff] = null
   }
 
   private hashConnected(e: UdpState): void {

@@ -20,7 +20,7 @@ const LINUX_LIMITS = [20, 10] as const
 interface MembershipRequest {
   readonly groups: GroupChoice
   readonly group: IpAddress
-  readonly at: string | undefined
+  readonly iface: string | undefined
   /** Null for all sources. */
   readonly source: AddressWords | null
 }
@@ -38,11 +38,11 @@ function read(udp: Udp, e: UdpState, command: string, argument: Fields): Members
   const source = argument['source'] === undefined ? null : addressArgument(command, argument['source'])
   if (source !== null && source.family !== given.family)
     throw new StackError('ERR_BAD_ADDRESS', `${command}: source and group are of two families`)
-  const at = argument['interface']
-  if (at !== undefined && typeof at !== 'string')
+  const iface = argument['interface']
+  if (iface !== undefined && typeof iface !== 'string')
     throw new StackError('ERR_BAD_ARGUMENT', `${command}: interface has to be text`)
   if (udp.groups === null) throw new StackError('ERR_NETWORK_DOWN', `${command}: nothing is below udp`)
-  return { groups: udp.groups, group: given, at, source: source?.words ?? null }
+  return { groups: udp.groups, group: given, iface, source: source?.words ?? null }
 }
 
 /** The group's address as on the wire, without the zone that selected the link. */
@@ -55,8 +55,8 @@ const wireWords = ({ family, words }: IpAddress): AddressWords =>
  * `ERR_ADDR_NOT_AVAILABLE` if the source is already listed, `ERR_NO_BUFFERS` at a limit, `ERR_BAD_ADDRESS`
  */
 export function join(udp: Udp, e: UdpState, argument: Fields): void {
-  const { at, group, groups, source } = read(udp, e, 'join', argument)
-  const link = groups.linkFor(group, at)
+  const { iface, group, groups, source } = read(udp, e, 'join', argument)
+  const link = groups.linkFor(group, iface)
   const words = wireWords(group)
   const [groupsMax, sourcesMax] =
     udp.mimicsLinux && group.family === 4 ? LINUX_LIMITS : [MEMBERSHIPS_MAX, SOURCES_MAX]
@@ -88,9 +88,9 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
  * `ERR_BAD_ADDRESS`
  */
 export function leave(udp: Udp, e: UdpState, argument: Fields): void {
-  const { at, group, groups, source } = read(udp, e, 'leave', argument)
+  const { iface, group, groups, source } = read(udp, e, 'leave', argument)
   const words = wireWords(group)
-  const link = at === undefined && words[1] === group.words[1] ? 0 : linkOrNone(groups, group, at)
+  const link = iface === undefined && words[1] === group.words[1] ? 0 : linkOrNone(groups, group, iface)
   const member = e.groups.find(each => (link === 0 || each.link === link) && sameWords(each.group, words))
   if (member === undefined)
     throw new StackError(

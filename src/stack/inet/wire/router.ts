@@ -56,13 +56,13 @@ export interface AdvertisedRoute {
   readonly length: number
   readonly preference: Preference
   /** Lifetime in seconds. May be infinite; 0 withdraws the route. */
-  readonly seconds: number
+  readonly lifetimeSeconds: number
 }
 
 /** An address or domain with its lifetime in seconds. The lifetime may be infinite; 0 withdraws the entry. */
 export interface TimedName {
   readonly name: string
-  readonly seconds: number
+  readonly lifetimeSeconds: number
 }
 
 export interface Advertisement {
@@ -132,7 +132,12 @@ function readRoute(bytes: ReadonlyBytes, at: number, size: number): AdvertisedRo
   const word = (i: number): number =>
     length > 32 * i ? i32(bytes, at + 8 + 4 * i) & maskWord(length - 32 * i) : 0
   return [
-    { words: [word(0), word(1), word(2), word(3)], length, preference, seconds: secondsAt(bytes, at + 4) },
+    {
+      words: [word(0), word(1), word(2), word(3)],
+      length,
+      preference,
+      lifetimeSeconds: secondsAt(bytes, at + 4),
+    },
   ]
 }
 
@@ -145,14 +150,14 @@ function readServers(bytes: ReadonlyBytes, at: number, size: number): TimedName[
   const servers: TimedName[] = []
   for (let i = at + 8; i + 16 <= at + size && servers.length < SERVERS_MAX; i += 16) {
     const name = formatV6Words(i32(bytes, i), i32(bytes, i + 4), i32(bytes, i + 8), i32(bytes, i + 12))
-    if (name !== '::' && bytes[i] !== 0xff) servers.push({ name, seconds: secondsAt(bytes, at + 4) })
+    if (name !== '::' && bytes[i] !== 0xff) servers.push({ name, lifetimeSeconds: secondsAt(bytes, at + 4) })
   }
   return servers
 }
 
 function readSearch(bytes: ReadonlyBytes, at: number, size: number): TimedName[] {
   const names = Uint8Array.from({ length: size - 8 }, (_, i) => bytes[at + 8 + i]!)
-  return readDomainNames(names).map(name => ({ name, seconds: secondsAt(bytes, at + 4) }))
+  return readDomainNames(names).map(name => ({ name, lifetimeSeconds: secondsAt(bytes, at + 4) }))
 }
 
 function readPrefix(bytes: ReadonlyBytes, at: number): AdvertisedPrefix {

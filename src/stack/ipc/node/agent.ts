@@ -347,7 +347,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
     if (channel === null) return
     this.channel = null
     channel.close()
-    this.departure = reason !== 'gone' ? 'ended' : channel.isCut ? 'cut' : 'died'
+    this.departure = reason !== 'gone' ? 'ended' : channel.isTruncated ? 'cut' : 'died'
     for (const stream of [...this.streams.values()]) stream.abandon()
     this.waiting.clear()
     this.parent.gone(this, reason)

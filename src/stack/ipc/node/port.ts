@@ -87,14 +87,14 @@ export interface IpcNode {
   /** Resolves names for programs. Without it they can use only addresses. */
   readonly findName?: AgentOwner['findName']
   /** Only a node with several processors has it. */
-  readonly shares?: InstancePlacement | undefined
+  readonly placement?: InstancePlacement | undefined
 }
 
 interface Client {
   readonly agent: IpcAgent
   readonly stream: Stream
-  readonly bell: SocketChannel
-  readonly late: NodeJS.Timeout
+  readonly channel: SocketChannel
+  readonly helloTimer: NodeJS.Timeout
   /** Polls a mapped client. */
   poll: (() => boolean) | null
 }
@@ -189,21 +189,21 @@ export class IpcPort implements AgentOwner {
     if (shim.sendDescriptor(fd, this.memory ?? -1) < 0) return this.refuse(fd, 'refused-memory')
     const agent = new IpcAgent(this, peer[0]!)
     const { stream, q } = openChannelStream(runtime, `ipc:${peer[0]}`)
-    let bell: SocketChannel
+    let channel: SocketChannel
     try {
-      bell = new SocketChannel({ shim, arenaId, runtime, run: () => this.node.run() }, fd, q, agent)
+      channel = new SocketChannel({ shim, arenaId, runtime, run: () => this.node.run() }, fd, q, agent)
     } catch {
       stream.close()
       this.counters['refused-memory']++
       return
     }
-    agent.channel = bell
-    this.bindService(stream, agent, bell)
-    const late = setTimeout(() => {
+    agent.channel = channel
+    this.bindService(stream, agent, channel)
+    const helloTimer = setTimeout(() => {
       if (!agent.hasHello) agent.end('malformed')
     }, HELLO_MS)
-    late.unref()
-    this.clients.set(agent, { agent, stream, bell, late, poll: null })
+    helloTimer.unref()
+    this.clients.set(agent, { agent, stream, channel, helloTimer, poll: null })
     this.counters.accepted++
   }
 
@@ -229,7 +229,7 @@ export class IpcPort implements AgentOwner {
   }
 
   place(share: string): string | null {
-    return this.node.shares?.place(share) ?? null
+    return this.node.placement?.place(share) ?? null
   }
 
   map(): MappedNodeSide {
@@ -250,7 +250,7 @@ export class IpcPort implements AgentOwner {
     const { shim, runtime } = this
     const context = { words: runtime.arena.words, now: () => shim.now(), run: () => this.node.run() }
     const q = client.stream.bottom.other
-    const channel = new MappedChannel(context, client.bell, q, side.makeRings(), side, agent)
+    const channel = new MappedChannel(context, client.channel, q, side.makeRings(), side, agent)
     side.onReturn = () => channel.scheduleReturns()
     agent.channel = channel
     client.poll = () => channel.poll()
@@ -262,8 +262,8 @@ export class IpcPort implements AgentOwner {
     const client = this.clients.get(agent)
     if (client === undefined) return
     this.clients.delete(agent)
-    clearTimeout(client.late)
-    if (agent.share !== null) this.node.shares?.ended(agent.share)
+    clearTimeout(client.helloTimer)
+    if (agent.share !== null) this.node.placement?.ended(agent.share)
     if (client.poll !== null) this.node.pollers.delete(client.poll)
     this.counters[`ended-${reason}`]++
     if (reason === 'malformed' || reason === 'overrun')

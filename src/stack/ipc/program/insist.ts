@@ -5,7 +5,7 @@ const AGAIN_MS = 500
 
 export interface Insistence {
   /** Called before each attempt. Retries continue while it returns true. */
-  readonly isWanted: () => boolean
+  readonly shouldRetry: () => boolean
   readonly lateMs: number
   /** Called once if no attempt has succeeded within `lateMs`. */
   readonly onLate: (error: Error) => void
@@ -13,9 +13,9 @@ export interface Insistence {
 
 /** Retries until `attempt` succeeds. @returns null if `isWanted` turned false */
 export async function insist<T>(attempt: () => Promise<T>, options: Insistence): Promise<T | null> {
-  const { isWanted, lateMs, onLate } = options
+  const { shouldRetry, lateMs, onLate } = options
   const late = performance.now() + lateMs
-  for (let isReported = false; isWanted(); await pause(AGAIN_MS)) {
+  for (let isReported = false; shouldRetry(); await pause(AGAIN_MS)) {
     try {
       return await attempt()
     } catch (error) {

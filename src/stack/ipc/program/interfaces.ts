@@ -9,7 +9,7 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { RelayLink } from './link.ts'
 
 export function interceptInterfaces(link: RelayLink): void {
-  os.networkInterfaces = () => toNetworkInterfaces(link.ask({ kind: 'links' }).value ?? [])
+  os.networkInterfaces = () => toNetworkInterfaces(link.requestSync({ kind: 'links' }).value ?? [])
   syncBuiltinESMExports()
 }
 

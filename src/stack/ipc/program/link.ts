@@ -25,7 +25,7 @@ const RelayThread = Worker
 interface Relay {
   readonly worker: Worker
   readonly mail: MailWriter<RelayCommand | RelayRequest>
-  readonly answers: MessagePort
+  readonly replies: MessagePort
   readonly answerCount: Int32Array
 }
 
@@ -76,7 +76,7 @@ export class RelayLink {
     worker.on('message', message => reader.receive(message))
     // Unref after adding the listener, which would otherwise keep the program running.
     worker.unref()
-    this.relay = { worker, mail: new MailWriter(orders, worker), answers: port1, answerCount: replyCount }
+    this.relay = { worker, mail: new MailWriter(orders, worker), replies: port1, answerCount: replyCount }
     return this.relay
   }
 
@@ -107,13 +107,13 @@ export class RelayLink {
   }
 
   /** Blocks until the answer arrives, because Node expects a synchronous result. */
-  ask<Q extends RelayQuery>(query: Q, timeoutMs = REPLY_TIMEOUT_MS): Answer<RelayReplies[Q['kind']]> {
-    const { answers, answerCount } = this.start()
+  requestSync<Q extends RelayQuery>(query: Q, timeoutMs = REPLY_TIMEOUT_MS): Answer<RelayReplies[Q['kind']]> {
+    const { replies, answerCount } = this.start()
     const number = this.newId()
     this.post({ kind: 'question', number, question: query, blocks: true })
     for (const end = performance.now() + timeoutMs; ;) {
       const count = Atomics.load(answerCount, 0)
-      const reply = receiveMessageOnPort(answers)?.message
+      const reply = receiveMessageOnPort(replies)?.message
       // Skip late answers to earlier questions.
       if (reply?.number === number) return reply
       if (reply === undefined && Atomics.wait(answerCount, 0, count, end - performance.now()) === 'timed-out')
@@ -129,7 +129,7 @@ export class RelayLink {
   }
 
   end(): void {
-    if (this.relay !== null) this.ask({ kind: 'end', taken: this.announcedCount }, END_MS)
+    if (this.relay !== null) this.requestSync({ kind: 'end', taken: this.announcedCount }, END_MS)
   }
 
   hold(): void {

@@ -62,7 +62,7 @@ class NodeNames {
   }
 
   config(): LookupConfig {
-    return (this.current ??= this.link.ask({ kind: 'names' }).value ?? NO_NAMES)
+    return (this.current ??= this.link.requestSync({ kind: 'names' }).value ?? NO_NAMES)
   }
 
   /** Requests the node's current names, so that the next lookup uses them. */
@@ -70,7 +70,7 @@ class NodeNames {
     this.link.post({ kind: 'renewNames' })
   }
 
-  known(name: string, family: number): readonly string[] {
+  hostsAddresses(name: string, family: number): readonly string[] {
     const own = addressesOfHost(this.config().hosts, name)
     const found =
       own.length > 0
@@ -91,7 +91,7 @@ class NodeNames {
 }
 
 interface Servers {
-  of(resolver: ResolverHandle): readonly ServerTuple[]
+  list(resolver: ResolverHandle): readonly ServerTuple[]
   /** Prepares the resolver for a query. @returns 0, or why it must not ask */
   prepare(resolver: ResolverHandle): number
 }
@@ -103,7 +103,7 @@ function relayPorts(link: RelayLink): (server: NameServerPath) => number {
     const key = JSON.stringify(server)
     const known = ports.get(key)
     if (known !== undefined) return known
-    const { status, value: port } = link.ask({ kind: 'askServer', server })
+    const { status, value: port } = link.requestSync({ kind: 'askServer', server })
     if (port !== null) ports.set(key, port)
     return port ?? status
   }
@@ -168,7 +168,7 @@ function interceptServers(own: ResolverHandle, names: NodeNames, link: RelayLink
     },
   })
   return {
-    of: serversOf,
+    list: serversOf,
     prepare(resolver) {
       const wrong = apply(resolver)
       // While queries are pending (a positive status), the resolver keeps its former servers. Otherwise fail, instead
@@ -185,7 +185,9 @@ function interceptQueries(own: ResolverHandle, names: NodeNames, servers: Server
     const sendQuery: ResolverHandle['queryA'] = function (this: ResolverHandle, request, name) {
       names.refresh()
       const found =
-        family === undefined || servers.of(this).length === 0 ? [] : names.known(name.toLowerCase(), family)
+        family === undefined || servers.list(this).length === 0
+          ? []
+          : names.hostsAddresses(name.toLowerCase(), family)
       if (found.length === 0) return servers.prepare(this) || query.call(this, request, name)
       const ttls = found.map(() => 0)
       process.nextTick(() => request.oncomplete(null, [...found], ttls))
@@ -225,7 +227,7 @@ function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void
     const lower = name.toLowerCase()
     const mapsV4 = family === 6 && (hints & AI_V4MAPPED) !== 0
     const wanted = mapsV4 ? 0 : family
-    const there = names.known(lower, wanted)
+    const there = names.hostsAddresses(lower, wanted)
     const isKnown = there.length > 0 || names.config().dns.servers.length > 0
     const isForUs =
       addressesOfHost(names.config().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')

@@ -58,7 +58,7 @@ class Relay {
 
   private async reattach(onLate: () => void): Promise<IpcClient> {
     const attempt = (): Promise<IpcClient> => openPort(control, path).then(() => attach(path, options))
-    const client = (await insist(attempt, { isWanted: () => true, lateMs, onLate }))!
+    const client = (await insist(attempt, { shouldRetry: () => true, lateMs, onLate }))!
     this.use(client)
     return client
   }
@@ -96,7 +96,7 @@ class Relay {
   private async restore(client: IpcClient, id: number): Promise<void> {
     const owner = this.listeners.nameOf(id) === null ? this.datagrams : this.listeners
     await insist(() => owner.restore(client, id), {
-      isWanted: () => this.client === client && owner.nameOf(id) !== null,
+      shouldRetry: () => this.client === client && owner.nameOf(id) !== null,
       lateMs,
       onLate: error => {
         const name = owner.nameOf(id)

@@ -106,7 +106,7 @@ export function interceptTcp(link: RelayLink): ProgramTcp {
     },
     reset(done?: () => void) {
       // Wait for the answer, or the relay might see the descriptor close first and close the connection gracefully.
-      link.ask({ kind: 'reset', id: tcp.stateOf(this).id })
+      link.requestSync({ kind: 'reset', id: tcp.stateOf(this).id })
       this.close(done)
       return 0
     },
@@ -272,7 +272,7 @@ export class ProgramTcp {
     const at = state.local ?? { address: '::', port: 0 }
     const { isOnly6, listenerName } = state
     const sharing = listenerName === null ? use : { ...use, reusePort: true, listenerName }
-    const { status, value } = this.link.ask({
+    const { status, value } = this.link.requestSync({
       kind: 'listen',
       id,
       at,
@@ -341,7 +341,7 @@ export class ProgramTcp {
       const listener = this.handles.get(update.listener)
       if (listener?.onconnection === undefined) {
         // The server was closed meanwhile. Reset the unaccepted connection, as the kernel would.
-        this.link.ask({ kind: 'reset', id: update.id })
+        this.link.requestSync({ kind: 'reset', id: update.id })
         return void this.attachFd(undefined, update.fd)
       }
       const handle = new this.binding.TCP(this.binding.constants.SOCKET)

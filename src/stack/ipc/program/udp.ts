@@ -199,7 +199,7 @@ export class ProgramUdp {
     const state = this.stateOf(handle)
     if (state.local !== null) return -ERRNO.EINVAL
     const { id, queue } = state
-    const { status, value: port } = this.link.ask({ kind: 'bind', id, state: requested, queue })
+    const { status, value: port } = this.link.requestSync({ kind: 'bind', id, state: requested, queue })
     if (port === null) return status
     state.local = { ...requested.at, port }
     state.remote = requested.peer
@@ -219,7 +219,7 @@ export class ProgramUdp {
 
   join(handle: NodeUdpHandle, to: AddressAndPort | null): number {
     const state = this.stateOf(handle)
-    const { status, value: names } = this.link.ask({ kind: 'join', id: state.id, to })
+    const { status, value: names } = this.link.requestSync({ kind: 'join', id: state.id, to })
     if (names !== null) Object.assign(state, names)
     return status
   }
@@ -245,7 +245,9 @@ export class ProgramUdp {
 
   /** Sends a datagram and waits for the node's result, unless the node recently accepted one to this address. */
   private sendChecked(order: Send): number {
-    return this.postIfAccepted(order) ? 0 : this.recordResult(order, this.link.ask(withOwnData(order)).status)
+    return this.postIfAccepted(order)
+      ? 0
+      : this.recordResult(order, this.link.requestSync(withOwnData(order)).status)
   }
 
   /** Like {@link sendChecked}, for a full buffer. Resolves when the buffer has room again. */
@@ -281,7 +283,7 @@ export class ProgramUdp {
     this.accepted.clear()
     const status = GROUPS.has(name) ? this.bindForGroup(handle, args) : 0
     const ask = (args: (string | number)[]): number =>
-      this.link.ask({ kind: 'set', id: this.stateOf(handle).id, setting: { name, args } }).status
+      this.link.requestSync({ kind: 'set', id: this.stateOf(handle).id, setting: { name, args } }).status
     const result = status || ask(args)
     // libuv reads an unknown zone as the default link.
     const isUnknownZone = result === -ERRNO.EADDRNOTAVAIL && String(args[0]).includes('%')
@@ -335,7 +337,7 @@ export class ProgramUdp {
    */
   share(handle: object): { readonly socket: SharedSocket; done(): readonly ReceivedDatagram[] } | null {
     const state = this.states.get(handle as NodeUdpHandle)
-    const shared = state?.local ? this.link.ask({ kind: 'share', id: state.id }).value : null
+    const shared = state?.local ? this.link.requestSync({ kind: 'share', id: state.id }).value : null
     if (state === undefined || shared === null) return null
     state.users++
     const done = (): readonly ReceivedDatagram[] => {

@@ -280,7 +280,7 @@ describe('driver/capture', () => {
     const { info, state } = link.near.find('capture')
     expect(info.counters!(state)).toMatchObject({ 'write-failed': 1 })
     expect(info.describe!(state)).toMatchObject({ recording: false, failure: 'no space left' })
-    expect(sink.file()).toMatchObject({ isCut: false, isUnfinished: true })
+    expect(sink.file()).toMatchObject({ isTruncated: false, isUnfinished: true })
   })
 
   it('ends the capture and nothing else when its sink fails', () => {

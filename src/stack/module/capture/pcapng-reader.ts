@@ -41,7 +41,7 @@ export interface PcapngFile {
   readonly packets: readonly PcapngPacket[]
   readonly statistics: readonly PcapngStatistics[]
   /** The file ends in the middle of a block, which is left out. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
   /** Putnext wrote the file, and it lacks the closing statistics block: the capture broke off, or still runs. */
   readonly isUnfinished: boolean
 }
@@ -70,7 +70,7 @@ export function readPcapng(bytes: Uint8Array): PcapngFile {
   check(isPcapng(bytes), 0)
   const file = emptyFile()
   const { end } = readBlocks(file, bytes, true)
-  return { ...file, isCut: end < bytes.length }
+  return { ...file, isTruncated: end < bytes.length }
 }
 
 /** Parses a capture chunk by chunk, while it runs. It keeps no packet, and at most one incomplete block. */

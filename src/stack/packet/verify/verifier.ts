@@ -36,7 +36,7 @@ const HOLD_TIME = seconds(10)
 /** A packet that a put procedure is working on. */
 interface Arrival {
   readonly packet: PacketSnapshot
-  readonly isWrong: boolean
+  readonly isInvalid: boolean
   /** Views of its shared blocks with their former bytes, until the module passes something on. */
   readonly shared: (readonly [Mblk, Buffer])[]
 }
@@ -44,9 +44,9 @@ interface Arrival {
 class ModuleRecord {
   arrival: Arrival | null = null
   /** Number of packets that came wrong, and have not left. */
-  excuses = 0
-  excusedUntil = 0
-  blamed = 0
+  invalidInputs = 0
+  exemptUntil = 0
+  violations = 0
   /** The direction and problem of the latest packet that was logged. */
   reason: string | undefined
 }
@@ -75,7 +75,7 @@ export class LinkVerifier implements StreamVerifier {
   }
 
   counters(read: AnyQueue): Record<string, number> {
-    const blamed = this.records.get(read)?.blamed ?? 0
+    const blamed = this.records.get(read)?.violations ?? 0
     return blamed === 0 ? {} : { 'wrong-packets': blamed }
   }
 
@@ -120,13 +120,17 @@ export class LinkVerifier implements StreamVerifier {
     return this.links.get(write.stream)!
   }
 
-  private enter(q: AnyQueue, mp: Mblk, packet: PacketSnapshot, isWrong: boolean): void {
+  private enter(q: AnyQueue, mp: Mblk, packet: PacketSnapshot, isInvalid: boolean): void {
     const record = this.recordOf(q)
     const views = blocksOf(mp).flatMap(bp => (bp.dblk.ref > 1 && dupToSend(bp)) || [])
-    record.arrival = { packet, isWrong, shared: views.map(view => [view, takeSnapshot(view).bytes]) }
-    if (!isWrong) return
-    record.excuses++
-    record.excusedUntil = q.stream.runtime.clock.now() + HOLD_TIME
+    record.arrival = {
+      packet,
+      isInvalid,
+      shared: views.map(view => [view, takeSnapshot(view).bytes]),
+    }
+    if (!isInvalid) return
+    record.invalidInputs++
+    record.exemptUntil = q.stream.runtime.clock.now() + HOLD_TIME
   }
 
   private leave(q: AnyQueue, packet: PacketSnapshot, problem: string | null): void {
@@ -136,9 +140,9 @@ export class LinkVerifier implements StreamVerifier {
     const { arrival } = record
     const isExcused =
       arrival === null
-        ? q.stream.runtime.clock.now() < record.excusedUntil
-        : arrival.isWrong || wasWrapped(arrival.packet, packet)
-    if (record.excuses > 0) record.excuses--
+        ? q.stream.runtime.clock.now() < record.exemptUntil
+        : arrival.isInvalid || wasWrapped(arrival.packet, packet)
+    if (record.invalidInputs > 0) record.invalidInputs--
     else if (!isExcused) this.reportViolation(q, problem, packet)
   }
 
@@ -163,10 +167,10 @@ export class LinkVerifier implements StreamVerifier {
       text: `made wrong by the module: ${problem}`,
       remedy: 'fix the module; the event stream.wrong-packet shows a packet before and after it',
     })
-    if (!Number.isInteger(Math.log10(++record.blamed))) return
+    if (!Number.isInteger(Math.log10(++record.violations))) return
     record.reason = `going ${q.isRead ? 'up' : 'down'}: ${problem}`
     const lines = [
-      `${q.stream.name}/${label}: wrong packet ${record.blamed}, ${record.reason}`,
+      `${q.stream.name}/${label}: wrong packet ${record.violations}, ${record.reason}`,
       record.arrival && formatSnapshot('before', record.arrival.packet),
       after && formatSnapshot('after', after),
       problem !== SHARED_BYTES_CHANGED && DECLARE_ADVICE,

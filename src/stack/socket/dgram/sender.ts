@@ -36,7 +36,7 @@ interface QueuedDatagram {
   readonly mp: Mblk
   readonly size: number
   /** Numeric destination; null for the connected peer. */
-  readonly found: string | null
+  readonly resolved: string | null
   readonly address: string | undefined
   readonly port: number | undefined
   readonly callback: SendCallback | undefined
@@ -81,21 +81,21 @@ export class DgramSender {
 
   /**
    * Sends one datagram. The callback is always asynchronous.
-   * @param found - address to send to; null for the connected peer
+   * @param resolved - address to send to; null for the connected peer
    * @param address - as the program gave it, for errors
    */
   send(
     list: readonly ArrayBufferView[],
-    found: string | null,
+    resolved: string | null,
     port: number | undefined,
     address: string | undefined,
     callback: SendCallback | undefined,
   ): void {
     let size = 0
     for (const part of list) size += part.byteLength
-    const mp = this.request(list, size, found, port)
+    const mp = this.request(list, size, resolved, port)
     if (typeof mp === 'string') return this.reportFailure(mp, address, port, callback)
-    this.put({ mp, size, found, address, port, callback })
+    this.put({ mp, size, resolved, address, port, callback })
   }
 
   /** @returns the request, or an errno name */
@@ -149,8 +149,8 @@ export class DgramSender {
     }
     if (!sent) return this.wait(one)
     const refused = this.refusal(tag)
-    if (refused === null && one.callback !== undefined && this.verdicts?.mustWait(one.found) === true)
-      this.verdicts.wait(tag, one.found, late => this.report(one, late))
+    if (refused === null && one.callback !== undefined && this.verdicts?.mustWait(one.resolved) === true)
+      this.verdicts.wait(tag, one.resolved, late => this.report(one, late))
     else this.report(one, refused)
   }
 

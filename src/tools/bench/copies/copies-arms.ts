@@ -75,7 +75,7 @@ export interface CopiesSite {
   /** Path of the workloads' file. */
   readonly file: string
   /** Reason why the C programs are unavailable, or null. */
-  readonly noPeers: string | null
+  readonly noPeersReason: string | null
   /** For each arm, maps a service's usual port to its port on the loopback. */
   readonly ports: Readonly<Partial<Record<CopiesArmId, Readonly<Record<string, number>>>>>
 }
@@ -148,7 +148,7 @@ const nodePeer = (peerSite: PeerSite): ArmProcess =>
 
 /** Sets up the link: a wire, or a device with services on the kernel's side. */
 function setUpLink(
-  { site, noPeers }: CopiesSite,
+  { site, noPeersReason }: CopiesSite,
   id: string,
 ): { peerSite: PeerSite | null; namespace: string | null; peers: ArmProcess[] } {
   if (site === null) return { peerSite: null, namespace: null, peers: [] }
@@ -156,7 +156,7 @@ function setUpLink(
   const makeService = (mode: string, port: number): PeerProcess =>
     service(atEnd(peerSite, 'near'), mode, NEAR, port)
   const peers =
-    noPeers === null
+    noPeersReason === null
       ? [
           makeService('sink', PORT_DISCARD),
           makeService('echo', PORT_ECHO),
@@ -192,7 +192,7 @@ export function withWorkloads(
   module: Pick<StackOptions, 'module' | 'moduleOptions'> = {},
   by: 'messages' | 'datagrams' = 'messages',
 ): ArmTransfer {
-  const { site, file, noPeers } = shared
+  const { site, file, noPeersReason } = shared
   const { read, write, steps = STEPS.g, path } = arm
   const end = (at: PeerSite | null, hasLargeBuffers: boolean): EndProcess =>
     new EndProcess(side(at, 'far'), {
@@ -209,7 +209,7 @@ export function withWorkloads(
   )
   const serve = ['serve', file, NEAR, String(PORT_SOURCE), String(PORT_SINK), HOUR]
   const peer = (peerSite: PeerSite): ArmProcess =>
-    noPeers === null ? new PeerProcess(atEnd(peerSite, 'near'), 'copy-work', serve) : nodePeer(peerSite)
+    noPeersReason === null ? new PeerProcess(atEnd(peerSite, 'near'), 'copy-work', serve) : nodePeer(peerSite)
   const worker = (purpose: string): ArmWorker => {
     const peerSite = site && deviceSite(site, `${purpose}${label}`)
     const own = end(peerSite, true)

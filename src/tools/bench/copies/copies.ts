@@ -198,12 +198,12 @@ export async function run(features: Features, options: CopiesBenchOptions = {}):
   try {
     const file = join(directory, 'records')
     writeFileSync(file, workData())
-    const noPeers = isModuleOnly && site === null ? null : await tryBuildPeers(options)
-    if (noPeers !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeers}`)
+    const noPeersReason = isModuleOnly && site === null ? null : await tryBuildPeers(options)
+    if (noPeersReason !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeersReason}`)
     // First, so that the estimate of the time left covers all that follows.
     const modules = pair ? null : await timeModules(plan, options)
     const ports = site === null && !isModuleOnly ? await freePorts() : {}
-    const arms = listTransfers(features, { site, directory, file, ports, noPeers }, own, options, kind)
+    const arms = listTransfers(features, { site, directory, file, ports, noPeersReason }, own, options, kind)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
       .flatMap(([id, make]) => {
         if (typeof make !== 'string') return [makeArm(id, make(), plan, sideResults)]
@@ -395,8 +395,8 @@ function listTransfers(
   kind: UserCodeKind,
 ): TransferEntry[] {
   const by = kind === 'datagrams' ? kind : 'messages'
-  const { site, noPeers } = shared
-  const needsPeers = (make: () => ArmTransfer): TransferEntry[1] => noPeers ?? make
+  const { site, noPeersReason } = shared
+  const needsPeers = (make: () => ArmTransfer): TransferEntry[1] => noPeersReason ?? make
   const noHash = site === null ? checkIntegrityModule(features) : NEEDS_TWO_STACKS
   const portEntry = (id: 'a' | 'b'): TransferEntry => [
     id,
@@ -434,7 +434,7 @@ interface SideResults {
   readonly missing: MissingArm[]
 }
 
-type RunningArm = Required<Omit<SharedArm, 'isRival' | 'verify'>> & ArmTransfer
+type RunningArm = Required<Omit<SharedArm, 'isBaseline' | 'verify'>> & ArmTransfer
 
 function missingArm(id: string, reason: string): MissingArm {
   return { id, title: ARM_TEXTS[id as CopiesArmId]?.title ?? id, reason }

@@ -102,8 +102,8 @@ export class SendingProgram implements MeasuredProgram {
       const source =
         mode === 'messages' ? await this.messages(connection, bytes) : this.memory(connection, bytes, mode)
       sources.push(source)
-      connection.onWritable = source.more
-      source.more()
+      connection.onWritable = source.fill
+      source.fill()
     }
     const stop = (): void => {
       for (const connection of used) connection.onWritable = null
@@ -126,10 +126,10 @@ export class SendingProgram implements MeasuredProgram {
   private async messages(
     connection: ProgramConnection,
     bytes: number,
-  ): Promise<{ more: () => void; close: () => void }> {
+  ): Promise<{ fill: () => void; close: () => void }> {
     const pool = await this.pool(bytes)
     let held: Mblk | null = null
-    const more = (): void => {
+    const fill = (): void => {
       for (;;) {
         held ??= pool.message()
         if (held === null || !connection.putmsg(held)) return
@@ -140,7 +140,7 @@ export class SendingProgram implements MeasuredProgram {
       if (held !== null) freemsg(held)
       pool.close()
     }
-    return { more, close }
+    return { fill, close }
   }
 
   /** Builds a message pool, waiting if earlier messages still hold the blocks. */
@@ -157,7 +157,7 @@ export class SendingProgram implements MeasuredProgram {
     connection: ProgramConnection,
     bytes: number,
     mode: SendMode,
-  ): { more: () => void; close: () => void } {
+  ): { fill: () => void; close: () => void } {
     const parts = Math.max(1, Math.min(1_024, Math.floor(PATTERN_BYTES / bytes)))
     const all = Array.from({ length: parts }, (_, i) => this.pattern.subarray(i * bytes, (i + 1) * bytes))
     const released = (): void => {}
@@ -178,7 +178,7 @@ export class SendingProgram implements MeasuredProgram {
         if (++next === parts) next = 0
       }
     }
-    return { more: mode === 'owned' ? own : copy, close: () => {} }
+    return { fill: mode === 'owned' ? own : copy, close: () => {} }
   }
 
   async check(): Promise<CopiesCheck> {

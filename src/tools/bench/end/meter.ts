@@ -50,7 +50,7 @@ interface Sample {
   readonly copied: CopiedBytes
   readonly calls: number | null
   /** Reads and writes that the drivers report. The kernel does not count those through io_uring. */
-  readonly moves: number
+  readonly ioCount: number
 }
 
 export class Meter {
@@ -103,7 +103,7 @@ export class Meter {
       calls:
         to.calls === null || from.calls === null
           ? null
-          : Math.max(to.calls - from.calls, to.moves - from.moves),
+          : Math.max(to.calls - from.calls, to.ioCount - from.ioCount),
       heapBytes,
       pauses: pauses.length,
       pauseMaxMs: Math.max(0, ...pauses.map(({ ms }) => ms)),
@@ -122,7 +122,7 @@ export class Meter {
       cpu: process.cpuUsage(),
       copied: Object.fromEntries(copied),
       calls: readCalls('self'),
-      moves: this.copies === null ? 0 : this.copies.kernel.calls + this.copies['ipc-kernel'].calls,
+      ioCount: this.copies === null ? 0 : this.copies.kernel.calls + this.copies['ipc-kernel'].calls,
     }
   }
 }

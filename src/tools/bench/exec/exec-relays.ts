@@ -13,9 +13,9 @@ import { BenchProcess } from '../harness/processes.ts'
 export interface ExecRelay {
   readonly name: string
   readonly title: string
-  readonly isRival: boolean
+  readonly isBaseline: boolean
   /** Words before the `--` and the command. */
-  readonly words: readonly string[]
+  readonly argv: readonly string[]
 }
 
 /** MTU at which both peers are fastest: they have no offload. */
@@ -40,14 +40,21 @@ function detectVersion(program: string, debianPackage: string): string {
 
 /** Putnext, and the peers that are installed. @param state - directory for the control socket */
 export function findRelays({ namespace }: PeerSite, state: string): ExecRelay[] {
-  const peer = (name: string, debianPackage: string, words: string[]): ExecRelay[] =>
+  const peer = (name: string, debianPackage: string, argv: string[]): ExecRelay[] =>
     findProgram([name]) === null
       ? []
-      : [{ name, title: `${name} ${detectVersion(name, debianPackage)}, MTU ${MTU}`, isRival: true, words }]
+      : [
+          {
+            name,
+            title: `${name} ${detectVersion(name, debianPackage)}, MTU ${MTU}`,
+            isBaseline: true,
+            argv,
+          },
+        ]
   const inNewNetwork = enterArgv(['network'])
   const words = ['env', `PUTNEXT_STATE_DIR=${state}`, process.execPath, compiledFile('cli/main.js'), 'exec']
   return [
-    { name: 'putnext', title: 'putnext exec, MTU 1500', isRival: false, words },
+    { name: 'putnext', title: 'putnext exec, MTU 1500', isBaseline: false, argv: words },
     ...peer('slirp4netns', 'slirp4netns', [...inNewNetwork, 'bash', '-c', SLIRP, namespace, inNewNetwork[0]]),
     ...peer('pasta', 'passt', PASTA.split(' ')),
   ]
@@ -69,10 +76,10 @@ export class RelayProcess extends BenchProcess {
   /** Namespace of the command, once it has started. */
   inside!: PeerSite
 
-  constructor(host: PeerSite, words: readonly string[]) {
+  constructor(host: PeerSite, argv: readonly string[]) {
     super()
     this.host = host
-    this.argv = words
+    this.argv = argv
   }
 
   async start(): Promise<void> {

@@ -107,7 +107,7 @@ function scenarios(
   const arms = (load: RelayLoad): Arm[] =>
     relays.map(relay => {
       const part = new RelayProcess(host, [
-        ...relay.words,
+        ...relay.argv,
         ...(relay.name === 'putnext' ? ['--name=bench'] : []),
       ])
       return { ...relay, parts: [part], run: times => load(part.inside, times, relay.name, state) }
@@ -297,15 +297,15 @@ async function runMs(host: PeerSite, [program, ...args]: string[], { signal }: L
 /** Prints the time at which the echo server has answered, in ms. */
 const ECHO_SCRIPT = `exec 3<>/dev/tcp/${SERVER}/${PORT.echo} && echo >&3 && read <&3 && date +%s%3N`
 
-function startArm(host: PeerSite, { words, ...relay }: ExecRelay, hasCurl: boolean): Arm {
+function startArm(host: PeerSite, { argv, ...relay }: ExecRelay, hasCurl: boolean): Arm {
   const run: Arm['run'] = async times => {
-    const [program, ...args] = [...words, '--', 'bash', '-c', ECHO_SCRIPT]
+    const [program, ...args] = [...argv, '--', 'bash', '-c', ECHO_SCRIPT]
     const startedAt = Date.now()
     const repliedAt = Number(await outputIn(host, program!, args, TIMEOUT_MS, times.signal))
     return {
-      'run ms': await runMs(host, [...words, '--', 'true'], times),
+      'run ms': await runMs(host, [...argv, '--', 'true'], times),
       'first answer ms': repliedAt - startedAt,
-      ...(hasCurl && { 'curl ms': await runMs(host, [...words, '--', ...CURL], times) }),
+      ...(hasCurl && { 'curl ms': await runMs(host, [...argv, '--', ...CURL], times) }),
     }
   }
   return { ...relay, parts: [], run }

@@ -99,7 +99,7 @@ export class ArmRunner {
     try {
       if (!this.hasFailed(arm)) await work()
     } catch (error) {
-      if (!arm.isRival || !(error instanceof StackError) || error.code !== 'ERR_HOST') throw error
+      if (!arm.isBaseline || !(error instanceof StackError) || error.code !== 'ERR_HOST') throw error
       this.failedBaselines.add(arm)
       const reason = `failed in round ${round + 1}: ${error.message.replace(/\s+/g, ' ')}`
       this.onFailure?.({ scenario: scenario.name, arm: arm.name, kind: 'failed', reason })

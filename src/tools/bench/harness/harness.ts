@@ -49,7 +49,7 @@ export interface Arm {
   /** Unmeasured check after the last load of the processes. Between two loads, its unusual work would slow the second. */
   readonly verify?: () => Promise<void>
   /** The arm is another project's program. If it fails, the report gives the reason and the other arms continue. */
-  readonly isRival?: boolean
+  readonly isBaseline?: boolean
   /** Called if the arm fails; arms of other names then continue. Otherwise only a baseline may fail. */
   readonly failed?: (error: StackError) => void
 }
@@ -64,7 +64,7 @@ export const withWarmup = (arm: Arm, warmupSeconds = 3): Arm => ({
   },
 })
 
-export const asBaseline = (arm: Arm): Arm => ({ ...arm, isRival: true })
+export const asBaseline = (arm: Arm): Arm => ({ ...arm, isBaseline: true })
 
 /** How a scenario's rounds differ from the usual ones. */
 export interface ScenarioTiming {

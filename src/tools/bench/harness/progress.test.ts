@@ -11,12 +11,12 @@ describe('bench/progress', () => {
       text => output.push(text),
       () => now,
     )
-    progress.say('one')
+    progress.report('one')
     now = 10_000
     progress.step()
-    progress.say('two')
+    progress.report('two')
     now = 95_000
-    progress.say('still two')
+    progress.report('still two')
     expect(output).toEqual([
       '[0/4] one (about 20 s left)',
       '[1/4] two (about 30 s left)',
@@ -35,7 +35,7 @@ describe('bench/progress', () => {
     const after = (ms: number): string => {
       now += ms
       progress.step()
-      progress.say('')
+      progress.report('')
       return output
     }
     expect(after(9_000)).toContain('about 10 s')

@@ -36,7 +36,7 @@ export class BenchProgress {
   }
 
   /** Reports the next step and the estimated time left. */
-  say(text: string): void {
+  report(text: string): void {
     let endAt = this.stepStartedAt
     for (const { kind, ms, isOptional } of this.steps.slice(this.done)) {
       const { plannedMs = 1, tookMs = 1 } = this.finished.get(kind) ?? {}

@@ -82,7 +82,7 @@ export async function measure(scenarios: ScenarioGroup, options: MeasureOptions)
       for (const { text, run } of plans[i]!) {
         if (progress.skips()) options.onLate?.()
         else {
-          progress.say(text)
+          progress.report(text)
           await run(runner)
           progress.step()
         }

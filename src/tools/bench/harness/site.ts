@@ -34,7 +34,7 @@ const MEASURING = 'measure in namespaces'
 /** Returns true if this process can make devices only inside a user namespace. */
 export function needsUserNamespace(): boolean {
   try {
-    return findAccess(MEASURING, ['tun']).way === 'user-namespace'
+    return findAccess(MEASURING, ['tun']).mode === 'user-namespace'
   } catch (error) {
     if (error instanceof StackError) return false
     throw error
@@ -44,7 +44,7 @@ export function needsUserNamespace(): boolean {
 /** @throws StackError `ERR_PERMISSION` that names what is missing, `ERR_SHIM_MISSING` */
 export function requirePrivileges(): Shim {
   try {
-    if (findAccess(MEASURING, ['tun']).way === 'direct') return loadShim()
+    if (findAccess(MEASURING, ['tun']).mode === 'direct') return loadShim()
   } catch (error) {
     if (!(error instanceof StackError) || error.code !== 'ERR_PERMISSION') throw error
     // The remedy for labs may lead only to a user namespace.

@@ -121,8 +121,8 @@ export async function run(options: ModulesBenchOptions = {}): Promise<ModulesRep
       points: MODULE_COUNTS.map((modules, i) => ({ modules, nanoseconds: summarizeSamples(through[i]!) })),
       slope,
       ownSlope: await timeUserModule(runtime, { ...times, rounds }),
-      operations: operationSet.all.map(({ name, less }) => {
-        const off = less === undefined ? undefined : roundsOf(less)
+      operations: operationSet.all.map(({ name, subtract }) => {
+        const off = subtract === undefined ? undefined : roundsOf(subtract)
         const samples = roundsOf(name).map((price, round) => price - (off?.[round] ?? 0))
         return { name, nanoseconds: summarizeSamples(samples) }
       }),

@@ -18,7 +18,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 export interface TimedOperation {
   readonly name: string
   /** Name of another operation that this one includes. Its cost is subtracted. */
-  readonly less?: string
+  readonly subtract?: string
   /** Runs the operation `count` times. */
   readonly run: (count: number) => void
 }
@@ -49,14 +49,14 @@ export function makeOperations(runtime: Runtime): Operations {
     { name: 'a chain of two, made and freed', run: count => chain(arena, count) },
     {
       name: 'pullupmsg(64) of a chain of two',
-      less: 'a chain of two, made and freed',
+      subtract: 'a chain of two, made and freed',
       run: count => pullUp(arena, count),
     },
     { name: 'putq + getq', run: count => queueAndTake(stream, mp, count) },
     { name: 'a message through a built-in module', run: count => send(builtIns!, count) },
     {
       name: "the checks of a user's module",
-      less: 'a message through a built-in module',
+      subtract: 'a message through a built-in module',
       run: count => send(users!, count),
     },
     ...COPY_BYTES.map(bytes => copyOperation(arena, bytes)),

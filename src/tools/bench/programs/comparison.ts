@@ -57,13 +57,13 @@ export async function comparePrograms(
   const runs: Record<ComparedSide, TimedRun[]> = { before: [], after: [] }
   onProgress('warming up')
   const startedAt = performance.now()
-  for (const side of SIDES) await timedRun(commands[side], { ...settings, when: 'in the warm-up' })
+  for (const side of SIDES) await timedRun(commands[side], { ...settings, phase: 'in the warm-up' })
   const step = { kind: 'round', ms: performance.now() - startedAt }
   const progress = new BenchProgress(Array(rounds).fill(step), Infinity, onProgress)
   for (let round = 0; round < rounds; round++) {
-    progress.say('timing both programs')
+    progress.report('timing both programs')
     for (const side of rotated(SIDES, round))
-      runs[side].push(await timedRun(commands[side], { ...settings, when: `in round ${round + 1}` }))
+      runs[side].push(await timedRun(commands[side], { ...settings, phase: `in round ${round + 1}` }))
     progress.step()
   }
   const program = (side: ComparedSide): ComparedProgram => ({
@@ -89,7 +89,7 @@ async function countCopies(command: string, settings: ComparisonSettings): Promi
   const profiler = new CopyProfiler({ tracedBytes: settings.tracedBytes })
   try {
     const env = profiler.environment(settings.env)
-    await timedRun(command, { ...settings, env, when: 'under the profiler' })
+    await timedRun(command, { ...settings, env, phase: 'under the profiler' })
     return withoutShell(profiler.read(settings.payloadBytes))
   } catch (error) {
     if (!(error instanceof StackError) || error.code !== 'ERR_NOT_SUPPORTED') throw error

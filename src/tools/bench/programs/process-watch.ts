@@ -38,7 +38,7 @@ export class ProcessWatch {
   /** The largest sum of the peaks of processes that were alive together. NaN if none lived until a sample. */
   peakBytes = Number.NaN
   /** The name of a process that ignores SIGCHLD. Linux adds the time of its children to no other process. */
-  carelessParent: string | null = null
+  sigchldIgnorer: string | null = null
   private readonly root: number
   private readonly seen = new Map<number, { readonly name: string; readonly cpuMs: number }>()
   private readonly timer: NodeJS.Timeout
@@ -94,7 +94,7 @@ export class ProcessWatch {
       // Until it starts its program, a child has the name and the memory of this process.
       if (fields === null || peak === null || name === '' || name === nameOf(this.root)) continue
       const ignored = BigInt(`0x${/^SigIgn:\s*(\w+)/m.exec(status)?.[1] ?? 0}`)
-      if ((ignored & SIGCHLD_BIT) !== 0n) this.carelessParent ??= name
+      if ((ignored & SIGCHLD_BIT) !== 0n) this.sigchldIgnorer ??= name
       const cpuMs = timeAt(fields, OWN_TIME)
       // A process that waits for a CPU or for the disk has work, although its time stands still.
       if (fields[0] === 'R' || fields[0] === 'D' || cpuMs > (this.seen.get(pid)?.cpuMs ?? 0))

@@ -43,7 +43,7 @@ export interface RunSettings {
   readonly timeoutMs: number
   readonly signal: AbortSignal
   /** For errors, such as "in round 3". */
-  readonly when: string
+  readonly phase: string
 }
 
 /** What became of a run. */
@@ -54,42 +54,42 @@ interface RunOutcome {
   readonly hasCrashed: boolean
   readonly isSettled: boolean
   readonly leftRunning: readonly string[]
-  readonly carelessParent: string | null
+  readonly sigchldIgnorer: string | null
   /** The samples showed more CPU time than the total, as under a parent with SA_NOCLDWAIT. */
   readonly hasLostTime: boolean
 }
 
 /** @returns why a run gives no figure, or null */
-function findRunFault(end: RunOutcome, timeoutMs: number): { what: string; hint: string } | null {
-  const { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime } = end
+function findRunFault(end: RunOutcome, timeoutMs: number): { message: string; hint: string } | null {
+  const { exit, hasReadInput, hasCrashed, isSettled, leftRunning, sigchldIgnorer, hasLostTime } = end
   if (hasReadInput)
     return {
-      what: 'read its standard input',
+      message: 'read its standard input',
       hint: "each run needs the same input: redirect it within the quotes, as in 'node app.js < input', or from /dev/null",
     }
   if (exit === null)
     return {
-      what: `did not end within ${timeText(timeoutMs)}`,
+      message: `did not end within ${timeText(timeoutMs)}`,
       hint: 'for a server, compare a script that starts it with "&" and then sends the load; for a long run, raise --timeout',
     }
   if (exit.status !== 0)
     return {
-      what: `ended with ${exit.signal ?? `exit code ${exit.status}`}`,
+      message: `ended with ${exit.signal ?? `exit code ${exit.status}`}`,
       hint: 'both commands must succeed in every run',
     }
   if (hasCrashed)
     return {
-      what: 'started a Node.js process that crashed',
+      message: 'started a Node.js process that crashed',
       hint: 'if a server from elsewhere holds the port, stop it; if the crash is intended, add 2>/dev/null',
     }
-  if (carelessParent !== null || (hasLostTime && isSettled))
+  if (sigchldIgnorer !== null || (hasLostTime && isSettled))
     return {
-      what: `hid the CPU time of child processes${carelessParent === null ? '' : ` (${carelessParent} ignores SIGCHLD)`}`,
+      message: `hid the CPU time of child processes${sigchldIgnorer === null ? '' : ` (${sigchldIgnorer} ignores SIGCHLD)`}`,
       hint: 'Linux reports the time of a child only if its parent waits for it: start the program without that parent',
     }
   if (isSettled) return null
   return {
-    what: `left ${leftRunning.join(', ')} still working ${timeText(SETTLE_MS)} after its end`,
+    message: `left ${leftRunning.join(', ')} still working ${timeText(SETTLE_MS)} after its end`,
     hint: 'let the command wait for that work, or end the process itself',
   }
 }
@@ -126,7 +126,7 @@ function waitForExit(
  * `guest-keeper` ends. No other child of this process may end meanwhile.
  */
 export async function timedRun(command: string, settings: RunSettings): Promise<TimedRun> {
-  const { env, signal, timeoutMs, when } = settings
+  const { env, signal, timeoutMs, phase } = settings
   signal.throwIfAborted()
   const holder = new GuestHelper({
     lists: [[], [], [], []],
@@ -162,12 +162,20 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
 
     const hasReadInput = readSync(input, new Uint8Array(1)) === 0
     const leftRunning = watch.names
-    const { carelessParent, cpuMsByName } = watch
+    const { sigchldIgnorer, cpuMsByName } = watch
     const hasLostTime = Object.values(cpuMsByName).reduce((sum, ms) => sum + ms, 0) > cpuMs + ROUNDING_MS
-    const end = { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime }
+    const end = {
+      exit,
+      hasReadInput,
+      hasCrashed,
+      isSettled,
+      leftRunning,
+      sigchldIgnorer,
+      hasLostTime,
+    }
     const fault = findRunFault(end, timeoutMs)
     if (fault !== null) {
-      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoteStderr(output)}`
+      const message = `"${command}" ${fault.message} ${phase}, so nothing is compared${quoteStderr(output)}`
       throw new StackError('ERR_HOST', message, { hint: fault.hint })
     }
     return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: cpuMsByName, leftRunning }

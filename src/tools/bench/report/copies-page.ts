@@ -31,7 +31,7 @@ export function copiesPage(result: CopiesResult): string {
   return pageMarkup({
     title: summary.title,
     subtitle: `${quick ? 'A quick run' : 'A run'} of ${counted(rounds, 'round')}, ${seconds} s for each measurement; ${where}. ${machine.processor}, ${day}.`,
-    opening: summaryMarkup(summary, warnings),
+    intro: summaryMarkup(summary, warnings),
     sections: [
       armsSection(result),
       ...figures,

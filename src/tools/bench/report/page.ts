@@ -15,7 +15,7 @@ export interface Page {
   readonly title: string
   readonly subtitle: string
   /** HTML markup that stands before the sections, which are folded. */
-  readonly opening: string
+  readonly intro: string
   readonly sections: readonly Section[]
   /** The data that the report was made from. */
   readonly document: unknown
@@ -59,7 +59,7 @@ ${body.join('\n')}
 /** Escapes `<` so that the text cannot close its script element. */
 const scriptText = (text: string): string => text.replace(/</g, '\\u003c')
 
-export function pageMarkup({ title, subtitle, opening, sections, document, fileName }: Page): string {
+export function pageMarkup({ title, subtitle, intro, sections, document, fileName }: Page): string {
   const json = JSON.stringify(document)
   const data = Buffer.from(json).toString('base64')
   const bodies = sections.map(
@@ -79,7 +79,7 @@ export function pageMarkup({ title, subtitle, opening, sections, document, fileN
 <header>
 <h1>${escapeText(title)}</h1>
 <p class="subtitle">${escapeText(subtitle)}</p>
-${opening}
+${intro}
 </header>
 <main>
 <h2>Details</h2>

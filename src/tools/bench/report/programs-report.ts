@@ -118,7 +118,7 @@ export function programsPage(comparison: ProgramComparison, cwd: string): string
   return pageMarkup({
     title: 'Two programs compared',
     subtitle: `${counted(rounds, 'round')} on ${machine.processor}, ${day}.`,
-    opening: [
+    intro: [
       paragraph(sentence),
       advice === null ? '' : paragraph(advice),
       `<figure>${cpu}</figure>`,

@@ -18,7 +18,7 @@ function profile(copies: Record<string, number>, payloadBytes: number | null = P
     calls: 1,
   }))
   return buildProfile(rows, {
-    shortestBytes: 256,
+    minBytes: 256,
     payloadBytes: payloadBytes ?? undefined,
     originOf(key) {
       const [file, line] = String(key[1]).split(':')

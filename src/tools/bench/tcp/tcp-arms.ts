@@ -63,7 +63,13 @@ export function baselineArm(site: BenchSite, { name, title }: BaselineStack, off
   const peerSite = atEnd(deviceSite(site, offload ? name : `plain${name}`), 'far')
   const args = [...(name === 'gvisor' && !offload ? ['--no-offload'] : []), ...BASELINE_ARGUMENTS]
   const peer = new PeerProcess(peerSite, `tun-${name}`, args, () => site.bringUp(peerSite, `${NEAR}/24`))
-  return { name, title, isRival: true, parts: [peer], run: times => bulkLoads(peerSite, FAR, times, offload) }
+  return {
+    name,
+    title,
+    isBaseline: true,
+    parts: [peer],
+    run: times => bulkLoads(peerSite, FAR, times, offload),
+  }
 }
 
 /** Our node with its small services, as `putnext node run` starts it. */

@@ -96,7 +96,13 @@ function arms(site: BenchSite): Arm[] {
   ]
   return [
     { name: 'node', title: 'Putnext node', parts: [node, near], run },
-    { name: 'go', title: "the kernel's TCP over wireguard-go", isRival: true, parts: [...kernel, near], run },
+    {
+      name: 'go',
+      title: "the kernel's TCP over wireguard-go",
+      isBaseline: true,
+      parts: [...kernel, near],
+      run,
+    },
   ]
 }
 

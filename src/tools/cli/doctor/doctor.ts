@@ -207,7 +207,7 @@ export function capabilityCheck(
 
 /** The settings may forbid user namespaces while a profile allows them to this program, so only the attempt counts. */
 function userNamespaceCheck(
-  { userNamespacesBarredBy: bar, inUserNamespace, capabilities }: Privileges,
+  { userNamespacesBlockedBy: bar, inUserNamespace, capabilities }: Privileges,
   isBlocked: boolean,
 ): DoctorCheck {
   const name = 'user namespaces'
@@ -254,7 +254,7 @@ export function deviceCheck(probe: ProbeResult): DoctorCheck {
   if (probe.kind === 'opened')
     return ok(
       'TUN device',
-      `a test device opened ${probe.how === 'root' ? 'as root' : 'in a user namespace'}`,
+      `a test device opened ${probe.mode === 'root' ? 'as root' : 'in a user namespace'}`,
     )
   return {
     name: 'TUN device',

@@ -26,7 +26,7 @@ interface DeviceFeatures {
 }
 
 export type ProbeResult =
-  | ({ readonly kind: 'opened'; readonly how: 'root' | 'user namespace' } & DeviceFeatures)
+  | ({ readonly kind: 'opened'; readonly mode: 'root' | 'user namespace' } & DeviceFeatures)
   | {
       readonly kind: 'refused'
       readonly reason: string
@@ -90,8 +90,8 @@ function runLab(): DeviceFeatures {
 
 export function tryLab(): ProbeResult {
   try {
-    const { way } = findAccess('start a lab in namespaces', ['tun'])
-    return { kind: 'opened', how: way === 'direct' ? 'root' : 'user namespace', ...runLab() }
+    const { mode } = findAccess('start a lab in namespaces', ['tun'])
+    return { kind: 'opened', mode: mode === 'direct' ? 'root' : 'user namespace', ...runLab() }
   } catch (error) {
     const { code, message, hint = '' } = error as StackError
     return { kind: 'refused', reason: message, remedy: hint, lacksPrivilege: code === 'ERR_PERMISSION' }

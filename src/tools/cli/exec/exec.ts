@@ -126,7 +126,7 @@ function listWriter(out: Output, file: string): (running: GuestNode | null) => o
     const [called, refused] = [list?.called() ?? [], list?.refused() ?? []]
     for (const { rule, count } of called) out.note(`${String(count).padStart(6)}  ${rule}`)
     for (const { rule, count } of refused) out.note(`${String(count).padStart(6)}  ${rule}  (refused)`)
-    if (list?.missed) out.warn('the list is incomplete: the program called too many destinations')
+    if (list?.omitted) out.warn('the list is incomplete: the program called too many destinations')
     try {
       out.note(`${counted(add(list?.rules() ?? []), 'destination')} added to ${file}`)
     } catch (error) {

@@ -5,7 +5,7 @@ interface FaultFlag extends ImpairKey {
   readonly flag: string
   readonly key: string
   /** The option's value, if the flag takes none. */
-  readonly means?: string
+  readonly impliedValue?: string
 }
 
 export const FAULT_FLAGS: readonly FaultFlag[] = [
@@ -19,18 +19,18 @@ export const FAULT_FLAGS: readonly FaultFlag[] = [
     flag: 'keep',
     key: 'keep',
     value: null,
-    means: 'yes',
+    impliedValue: 'yes',
     summary: "with impair: change only the values that you give, and keep the link's other impairments",
   },
   ...Object.entries(IMPAIR_KEYS).map(([key, { value, summary }]) => {
     const flag = key.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
-    return { flag, key, value, means: 'true', summary: `with impair: ${summary}` }
+    return { flag, key, value, impliedValue: 'true', summary: `with impair: ${summary}` }
   }),
   {
     flag: 'no-ecn',
     key: 'ecn',
     value: null,
-    means: 'false',
+    impliedValue: 'false',
     summary: 'with impair: make fq_codel drop packets instead of marking them with ECN',
   },
 ]

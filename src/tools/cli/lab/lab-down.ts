@@ -37,7 +37,7 @@ export const labDown: CommandRun = async invocation => {
 
 export const labPrune: CommandRun = async ({ host, args, out }) => {
   const features = await host.features()
-  const labs = await pruneLabs(features, { shim: tryShim(), all: args.flag('all'), say: timed(out) })
+  const labs = await pruneLabs(features, { shim: tryShim(), all: args.flag('all'), report: timed(out) })
   const failed = labs.some(lab => lab.error !== '')
   for (const { name, condition, removal, error } of labs) {
     if (error !== '') out.warn(`${name} (${condition}) cannot be removed: ${error}`)

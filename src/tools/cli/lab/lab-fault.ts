@@ -38,8 +38,8 @@ const actionWords = (action: LabAction, args: Arguments): readonly string[] =>
 function parseOptions(features: Features, action: LabAction, args: Arguments): LabEvent['options'] {
   const pairs = actionWords(action, args).filter(word => word.includes('='))
   const options: Record<string, string> = Object.fromEntries(pairs.map(word => word.split(/=(.*)/s)))
-  for (const { flag, key, means } of FAULT_FLAGS) {
-    const value = args.flag(flag) ? means : args.string(flag)
+  for (const { flag, key, impliedValue } of FAULT_FLAGS) {
+    const value = args.flag(flag) ? impliedValue : args.string(flag)
     if (value === undefined) continue
     if (action !== 'impair' && rulesOf(features, action).options?.[key] === undefined)
       throw new UsageError(
@@ -110,7 +110,7 @@ export const labFault: CommandRun = async invocation => {
   const reexecCode = await handle.enter(invocation)
   if (reexecCode !== null) return reexecCode
   const { topology } = handle
-  const { event, words } = readFault(features, eventWords({ action, targets, options }), topology)
+  const { event, text: words } = readFault(features, eventWords({ action, targets, options }), topology)
   if (!(await handle.accepts(event)))
     throw new UsageError(
       `${event.forMs === undefined ? action : '"for="'} is a fault of simulations only`,
@@ -118,7 +118,7 @@ export const labFault: CommandRun = async invocation => {
     )
   const [first = lab] = event.targets
   const waitText = action.endsWith('start') ? `${first} to be healthy` : `${action} of ${first}`
-  const applied = handle.apply({ event, words }, invocation)
+  const applied = handle.apply({ event, text: words }, invocation)
   const [before, after] = await reportIfSlow(text => out.note(text), waitText, applied)
   const target = targets.join(rulesOf(features, action).targets[0] === 'groups' ? ' | ' : ' ')
   out.note(`${lab}: ${word} ${target}`.trimEnd())

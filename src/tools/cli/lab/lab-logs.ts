@@ -15,11 +15,11 @@ import type { CommandRun, Invocation } from '../command.ts'
 /** Finds the log that a lab on several machines has left. A bare name means a running lab's node, if there is one. */
 function findSavedLog(
   word: string,
-): { readonly path: string; readonly ended: LabDirectory; readonly name: string } | null {
+): { readonly path: string; readonly directory: LabDirectory; readonly name: string } | null {
   const name = word.slice(word.indexOf('/') + 1)
   const found = endedLabs(stateDirectory())
-    .map(ended => ({ path: join(retainedLogs(ended), `${name}.log`), ended, name }))
-    .filter(({ path, ended }) => [name, `${ended.lab}/${name}`].includes(word) && existsSync(path))
+    .map(directory => ({ path: join(retainedLogs(directory), `${name}.log`), directory, name }))
+    .filter(({ path, directory }) => [name, `${directory.lab}/${name}`].includes(word) && existsSync(path))
   const hasNode = (lab: string): boolean =>
     new LabDirectory(lab).readTopology()?.nodes.some(node => node.name === word) === true
   return found.length === 1 && !knownLabs().some(hasNode) ? found[0]! : null
@@ -29,8 +29,8 @@ export const labLogs: CommandRun = async invocation => {
   const word = invocation.args.required('NODE')
   const saved = findSavedLog(word)
   if (saved !== null) {
-    invocation.out.warn(readEnd(saved.ended)?.text ?? `the lab ${saved.ended.lab} has ended`)
-    return await printLog(saved.path, { lab: saved.ended.lab, name: saved.name }, invocation, false)
+    invocation.out.warn(readEnd(saved.directory)?.text ?? `the lab ${saved.directory.lab} has ended`)
+    return await printLog(saved.path, { lab: saved.directory.lab, name: saved.name }, invocation, false)
   }
   const [first, second] = word.split('/')
   // The cable process has a log too.

@@ -40,7 +40,7 @@ export interface SendablePackets {
   /** Packets that are complete and were not recorded in the opposite direction. */
   readonly packets: readonly Uint8Array[]
   /** How the file shows that it is incomplete; null if it does not. */
-  readonly flaw: string | null
+  readonly warning: string | null
 }
 
 /**
@@ -49,13 +49,13 @@ export interface SendablePackets {
  */
 export function readPackets(file: string, joint: InjectionPoint): SendablePackets {
   const other = joint.direction === 'up' ? FLAG_OUTBOUND : FLAG_INBOUND
-  const { recorded, flaw } = parseCapture(file, readBytes(file))
+  const { recorded, warning } = parseCapture(file, readBytes(file))
   const packets = recorded.flatMap(({ linkType, original, bytes, flags }) => {
     if (bytes.length < original || (flags & 3) === other) return []
     const packet = convertFraming(bytes, linkType, joint.hasFrames)
     return packet === null || packet.length === 0 ? [] : [packet]
   })
-  return { packets, flaw }
+  return { packets, warning }
 }
 
 function readBytes(file: string): Uint8Array {
@@ -73,22 +73,28 @@ function readBytes(file: string): Uint8Array {
   })
 }
 
-function parseCapture(file: string, bytes: Uint8Array): { recorded: RecordedPacket[]; flaw: string | null } {
+function parseCapture(
+  file: string,
+  bytes: Uint8Array,
+): { recorded: RecordedPacket[]; warning: string | null } {
   if (isPcap(bytes)) {
-    const { linkType, packets, isCut } = readPcap(bytes)
+    const { linkType, packets, isTruncated } = readPcap(bytes)
     return {
       recorded: packets.map(packet => ({ ...packet, linkType, flags: 0 })),
-      flaw: isCut ? TRUNCATED : null,
+      warning: isTruncated ? TRUNCATED : null,
     }
   }
   if (!isPcapng(bytes))
     throw new StackError('ERR_PROTOCOL', `${file} is ${bytes.length === 0 ? 'empty' : 'no capture'}`, {
       hint: 'name a pcapng or pcap file, not compressed, as "putnext capture NODE -w FILE" and "tcpdump -w FILE" write it',
     })
-  const { interfaces, packets, isCut, isUnfinished } = readPcapng(bytes)
-  const flaw = isCut ? TRUNCATED : isUnfinished ? UNFINISHED : null
+  const { interfaces, packets, isTruncated: isCut, isUnfinished } = readPcapng(bytes)
+  const warning = isCut ? TRUNCATED : isUnfinished ? UNFINISHED : null
   const linkTypeOf = (id: number): number => interfaces[id]?.linkType ?? -1
-  return { recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })), flaw }
+  return {
+    recorded: packets.map(packet => ({ ...packet, linkType: linkTypeOf(packet.interfaceId) })),
+    warning,
+  }
 }
 
 /**

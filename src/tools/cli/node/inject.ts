@@ -26,10 +26,10 @@ export const inject: CommandRun = async invocation => {
   const [stream = '', module = 'head'] = (args.string('at') ?? (await firstLink(client))).split('/')
   const direction = args.flag('down') ? 'down' : 'up'
   const joint = { direction, hasFrames: await hasFrames(client, stream, module) } as const
-  const found = file === undefined ? { packets: [fromHex(hex!)], flaw: null } : readPackets(file, joint)
+  const found = file === undefined ? { packets: [fromHex(hex!)], warning: null } : readPackets(file, joint)
   const packets = found.packets.map(asBase64)
   if (packets.length === 0) throw nothingToSend(file!, joint)
-  if (found.flaw !== null) out.warn(`${file} ${found.flaw}`)
+  if (found.warning !== null) out.warn(`${file} ${found.warning}`)
   const count = args.number('count') ?? packets.length
   const perMs = (args.number('rate') ?? PACKETS_PER_SECOND) / 1_000
   const start = performance.now()

@@ -19,7 +19,7 @@ export interface PcapFile {
   readonly linkType: number
   readonly packets: readonly PcapPacket[]
   /** The file ends in the middle of a packet, which is left out. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
 }
 
 export function isPcap(bytes: Uint8Array): boolean {
@@ -50,5 +50,5 @@ export function readPcap(bytes: Uint8Array): PcapFile {
     at = start + size
   }
   // Mask off the upper bits of the link type field, which describe the checksums at the end of frames.
-  return { linkType: view.getUint32(20, little) & 0xffff, packets, isCut: at < bytes.length }
+  return { linkType: view.getUint32(20, little) & 0xffff, packets, isTruncated: at < bytes.length }
 }

@@ -33,7 +33,7 @@ export async function reload(
   }
   out.note(`watching ${file}: press Ctrl-C to stop`)
   const faults = new Faults(client, file)
-  await faults.news()
+  await faults.poll()
   let seen: string | undefined
   let reloads = 0
   while (!signal.aborted) {
@@ -49,7 +49,7 @@ export async function reload(
         out.warn((error as Error).message)
       }
     }
-    for (const fault of await faults.news()) out.warn(fault)
+    for (const fault of await faults.poll()) out.warn(fault)
     await delay(POLL_MS, undefined, { signal }).catch(() => {})
   }
   out.report({ reloads })
@@ -98,7 +98,7 @@ class Faults {
   }
 
   /** Returns the faults since the previous call. */
-  async news(): Promise<string[]> {
+  async poll(): Promise<string[]> {
     // A restarted node numbers its events from 1 again.
     const events = await this.client.events(this.last).catch(() => null)
     this.last = events === null ? 0 : (events.at(-1)?.number ?? this.last)

@@ -31,7 +31,7 @@ const downgradePlannedStop = (entry: TimelineEntry): TimelineEntry =>
 class SeriesFaults {
   hasFailed = false
   private readonly warn: (text: string) => void
-  private readonly crowded = new Set<string>()
+  private readonly overloaded = new Set<string>()
 
   constructor(warn: (text: string) => void) {
     this.warn = warn
@@ -42,8 +42,8 @@ class SeriesFaults {
       if (entry.type === 'finding' && entry.isProblem) {
         this.hasFailed ||= !entry.isWarning
         if (entry.deviation === undefined) this.warn(entry.text)
-      } else if (entry.type === 'connection' && entry.isPartial && !this.crowded.has(entry.node)) {
-        this.crowded.add(entry.node)
+      } else if (entry.type === 'connection' && entry.isPartial && !this.overloaded.has(entry.node)) {
+        this.overloaded.add(entry.node)
         this.warn(`${entry.node} has many connections, so some may be missing`)
       }
   }

@@ -19,7 +19,7 @@ export async function labWatch({ args, out, host, signal }: Invocation): Promise
   signal.addEventListener('abort', () => input.destroy())
   try {
     for await (const request of readMessages<ReportRequest>(input))
-      await out.bytes(Buffer.from(`${JSON.stringify(await reporter.answer(request))}\n`))
+      await out.bytes(Buffer.from(`${JSON.stringify(await reporter.handleRequest(request))}\n`))
   } finally {
     input.destroy()
     await reporter.stop()

@@ -49,7 +49,7 @@ const labels = computed(() => {
 })
 const layout = computed(() => map.value.fit(labels.value))
 const spots = computed((): Spot[] => [
-  ...[...layout.value.places].map(([id, position]) => ({ id, ...position })),
+  ...[...layout.value.positions].map(([id, position]) => ({ id, ...position })),
   ...layout.value.cables.map(cable => ({ id: cable.id, ...cable.middle })),
 ])
 const looks = computed(() =>

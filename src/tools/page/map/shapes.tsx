@@ -74,7 +74,7 @@ export function NodeTile(
   return (
     <g
       class={`tile ${node.kind} ${state} ${leads ? 'leads' : ''} ${hasFailed ? 'failed' : ''}`}
-      transform={moveTo(layout.places.get(id)!)}
+      transform={moveTo(layout.positions.get(id)!)}
     >
       <rect {...useSpot(id, spoken)} {...around(tile, 5)} rx={corner + 4} />
       <rect class="body" {...around(tile)} rx={corner} />
@@ -195,7 +195,7 @@ export function LinkLabel({
   const { x, y, anchor } = textStart(placement, lines.length)
   return (
     <g class="label" text-anchor={anchor}>
-      <path d={linesPath(placement.pointer)} />
+      <path d={linesPath(placement.leader)} />
       {lines.map(({ text, kind }, i) => (
         <Label key={i} class={`haloed ${kind}`} x={x} y={y + i * LINE_HEIGHT}>
           {text}
@@ -213,9 +213,9 @@ interface SegmentProps {
 }
 
 export function SegmentPill({ name, layout, fault, spoken }: SegmentProps): VNode {
-  const { segment, places } = layout
+  const { segment, positions } = layout
   return (
-    <g class={`segment ${fault}`} transform={moveTo(places.get(linkId(name))!)}>
+    <g class={`segment ${fault}`} transform={moveTo(positions.get(linkId(name))!)}>
       <rect {...useSpot(linkId(name), spoken)} {...around(segment, 5)} rx="18" />
       <rect class="body" {...around(segment)} rx={segment.height / 2} />
       <Label class="name" y="4.5" {...(!layout.isCompact && narrowed(name, 9, segment.width - 8))}>

@@ -15,7 +15,7 @@ const IPV6_ADDRESS_BYTES = 16
 
 export interface Reply {
   /** Words that lead from the reply to the packet. */
-  readonly link: string
+  readonly verb: string
   /** True if the packet has the same ends as the reply. */
   readonly hasSameEnds: boolean
   answers(packet: PacketHead): boolean
@@ -37,7 +37,7 @@ const hasSamePrefix = (a: Uint8Array, b: Uint8Array, count: number): boolean =>
   a.length >= count && a.subarray(0, count).every((byte, at) => byte === b[at])
 
 const replyMatcher = (answers: Reply['answers'], hasSameEnds = true): Reply => ({
-  link: 'answers',
+  verb: 'answers',
   hasSameEnds,
   answers,
 })
@@ -52,7 +52,7 @@ function tcpReply(head: PacketHead): Reply | null {
       ? replyMatcher(packet => (packet.flags & wire.SYN) !== 0 && isAcknowledged(packet))
       : replyMatcher(packet => packet.acknowledgment === sequence)
   if (flags & wire.SYN) return flags & wire.ACK ? replyMatcher(isAcknowledged) : null
-  return head.isBareAck ? { ...replyMatcher(isAcknowledged), link: 'acknowledges' } : null
+  return head.isBareAck ? { ...replyMatcher(isAcknowledged), verb: 'acknowledges' } : null
 }
 
 function icmpReply(head: PacketHead): Reply | null {
@@ -80,7 +80,7 @@ function icmpReply(head: PacketHead): Reply | null {
     packet.source === quoted.source &&
     packet.destination === quoted.destination &&
     hasSamePrefix(transportOf(quoted), transportOf(packet), QUOTED_BYTES)
-  return { link: 'reports', hasSameEnds: false, answers }
+  return { verb: 'reports', hasSameEnds: false, answers }
 }
 
 /** @returns null unless the packet is a reply of ARP, ICMP, TCP, DHCP or DNS */

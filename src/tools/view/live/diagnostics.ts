@@ -16,7 +16,7 @@ const WARNING =
   /^(?:module\.[\w-]+|stream\.(?:wrong-packet|bytes-missing|data-lost|close-fault|describe-fault))$/
 
 interface Source {
-  readonly real: string
+  readonly realPath: string
   readonly lines: readonly string[]
 }
 
@@ -27,7 +27,7 @@ interface SourceLine extends Source {
 const readSources = (files: readonly string[]): Source[] =>
   files.flatMap(file => {
     try {
-      return { real: realpathSync(file), lines: readFileSync(file, 'utf8').split(/\r?\n/) }
+      return { realPath: realpathSync(file), lines: readFileSync(file, 'utf8').split(/\r?\n/) }
     } catch {
       return []
     }
@@ -37,7 +37,7 @@ const readSources = (files: readonly string[]): Source[] =>
 function firstLocation(text: string, sources: readonly Source[]): SourceLine | undefined {
   for (const row of text.split('\n'))
     for (const source of sources)
-      for (const name of [source.real, pathToFileURL(source.real).href]) {
+      for (const name of [source.realPath, pathToFileURL(source.realPath).href]) {
         const line = /^(?:\?[^\s:]*)?:(\d+)/.exec(row.split(name)[1] ?? '')?.[1]
         if (line !== undefined) return { ...source, line: Number(line) }
       }
@@ -46,20 +46,20 @@ function firstLocation(text: string, sources: readonly Source[]): SourceLine | u
 
 /** For a wrong definition, whose message names only the file: the line at which the definition begins. */
 function exportLocation(text: string, sources: readonly Source[]): SourceLine | undefined {
-  const source = sources.find(({ real }) => text.includes(`${real}: `))
+  const source = sources.find(({ realPath }) => text.includes(`${realPath}: `))
   const line = (source?.lines.findIndex(one => one.startsWith('export ')) ?? -1) + 1
   return source && line > 0 ? { ...source, line } : undefined
 }
 
 function describe(text: string, hint: string | undefined, location: SourceLine | undefined): CodeMistake {
-  const short = text.replace(`${location?.real}: `, '').replaceAll(`${process.cwd()}/`, '')
+  const short = text.replace(`${location?.realPath}: `, '').replaceAll(`${process.cwd()}/`, '')
   if (location === undefined) return { text: short, hint, excerpt: [] }
-  const { real, lines, line } = location
+  const { realPath, lines, line } = location
   const first = Math.max(1, line - CONTEXT_LINES)
   const excerpt = lines
     .slice(first - 1, line + CONTEXT_LINES)
     .map((code, i) => ({ line: first + i, code: code.slice(0, 200), isWrong: first + i === line }))
-  return { text: short, hint, place: `${relative('.', real)}:${line}`, excerpt }
+  return { text: short, hint, place: `${relative('.', realPath)}:${line}`, excerpt }
 }
 
 /** For a module that has failed while it ran. */
@@ -101,8 +101,8 @@ export function startDiagnostic(error: unknown, files: readonly string[]): CodeM
   let location = firstLocation([...chain.map(stackOf), text].join('\n'), sources)
   // The SyntaxError of an imported JavaScript file has no position.
   if (chain[0] instanceof SyntaxError)
-    for (const { real } of sources)
-      if (/\.[cm]?js$/.test(real)) location ??= firstLocation(syntaxReport(real), sources)
+    for (const { realPath } of sources)
+      if (/\.[cm]?js$/.test(realPath)) location ??= firstLocation(syntaxReport(realPath), sources)
   return describe(
     text,
     (error as { hint?: string } | null)?.hint,

@@ -54,7 +54,7 @@ function watchVerdict(node: SelfViewedNode, timeline: Timeline): NodeJS.Timeout 
   const read = (): Verdict => node.verdict?.() ?? node.runtime.deviations.read()
   const before = read()
   const poll = (): void => {
-    const update = findings.news(verdictBetween(before, read()))
+    const update = findings.newFindings(verdictBetween(before, read()))
     timeline.add(update.map(one => ({ type: 'finding', us: hostNowUs(), ...one })))
   }
   return setInterval(poll, VERDICT_MS).unref()

@@ -11,7 +11,7 @@ export interface BackendTarget {
   /** Whether this backend recently failed to answer while others did. Retryable requests then go elsewhere. */
   isSuspect: boolean
   /** Number of pending requests. */
-  busy: number
+  pending: number
   /** Number of requests answered. */
   answered: number
   /** Requests that it did not answer, whether or not another backend got them. */
@@ -20,12 +20,12 @@ export interface BackendTarget {
    * Round-robin counter: grows with each request, faster for a smaller weight. Among equally busy backends, the lowest
    * value is next.
    */
-  turn: number
+  virtualTime: number
 }
 
 export class BackendTargets implements PacketService {
   /** Called for a backend that is dead or suspected to be. */
-  onTrouble: (target: BackendTarget) => void = () => {}
+  onSuspect: (target: BackendTarget) => void = () => {}
   onSilent: PacketService['onSilent'] = () => {}
   /** Requests whose client got a backend's answer, and those for which no backend had one. */
   readonly requests = { answered: 0, failed: 0 }
@@ -33,7 +33,10 @@ export class BackendTargets implements PacketService {
 
   set(members: readonly PacketMember[]): void {
     const before = this.all
-    const turn = Math.max(0, ...before.filter(({ weight }) => weight > 0).map(each => each.turn))
+    const virtualTime = Math.max(
+      0,
+      ...before.filter(({ weight }) => weight > 0).map(each => each.virtualTime),
+    )
     const unhealthy: BackendTarget[] = []
     this.all = members.map(({ address, isDead, isDoubted: isSuspect, port, share, weight }) => {
       const known = before.find(each => each.address === address && each.port === port)
@@ -43,14 +46,14 @@ export class BackendTargets implements PacketService {
         weight: 0,
         isDead: false,
         isSuspect: false,
-        busy: 0,
+        pending: 0,
         answered: 0,
         unanswered: 0,
-        turn,
+        virtualTime,
       }
       const isWorse = (isDead && !target.isDead) || (isSuspect && !target.isSuspect)
       // A backend that comes back does not make up for missed turns.
-      if (target.weight === 0) target.turn = Math.max(target.turn, turn)
+      if (target.weight === 0) target.virtualTime = Math.max(target.virtualTime, virtualTime)
       Object.assign(target, { weight: weight * share, isDead, isSuspect })
       if (isWorse) unhealthy.push(target)
       return target
@@ -60,7 +63,7 @@ export class BackendTargets implements PacketService {
       Object.assign(target, { weight: 0, isDead: true })
       unhealthy.push(target)
     }
-    for (const target of unhealthy) this.onTrouble(target)
+    for (const target of unhealthy) this.onSuspect(target)
   }
 
   /**
@@ -74,12 +77,12 @@ export class BackendTargets implements PacketService {
     let min = Number.POSITIVE_INFINITY
     for (const target of this.all) {
       if (target.weight === 0 || !may(target)) continue
-      const load = target.busy / target.weight
-      if (load > min || (load === min && target.turn >= best!.turn)) continue
+      const load = target.pending / target.weight
+      if (load > min || (load === min && target.virtualTime >= best!.virtualTime)) continue
       best = target
       min = load
     }
-    if (best !== null) best.turn += 1 / best.weight
+    if (best !== null) best.virtualTime += 1 / best.weight
     return best
   }
 
@@ -95,12 +98,12 @@ export class BackendTargets implements PacketService {
 
   describe(): PacketMemberView[] {
     const total = this.all.reduce((sum, { weight }) => sum + weight, 0)
-    return this.all.map(({ address, answered, busy, port, unanswered, weight }) => ({
+    return this.all.map(({ address, answered, pending, port, unanswered, weight }) => ({
       address,
       port,
       unanswered,
       requests: answered,
-      connections: busy,
+      connections: pending,
       share: total === 0 ? 0 : weight / total,
     }))
   }

@@ -28,7 +28,7 @@ export function httpFrontend(
     options,
     client => new HttpSession(farm, client),
   )
-  targets.onTrouble = target => {
+  targets.onSuspect = target => {
     upstreams.close(target)
     for (const session of [...frontend.sessions]) session.onUnhealthy(target)
   }

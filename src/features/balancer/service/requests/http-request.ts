@@ -50,7 +50,7 @@ export class HttpRequest {
   /** Backends that failed to answer this request. */
   readonly tried: BackendTarget[] = []
   /** The body sent so far; null if it was too large to keep. */
-  held: Uint8Array[] | null = []
+  retainedBody: Uint8Array[] | null = []
   private heldBytes = 0
 
   private constructor(head: RequestHead, body: HttpBody, text: string, upgrades: boolean, isTunnel: boolean) {
@@ -106,7 +106,7 @@ export class HttpRequest {
 
   /** Whether the request can be resent even if a backend may already have executed it. */
   get isRepeatable(): boolean {
-    return this.held !== null && IDEMPOTENT.has(this.method)
+    return this.retainedBody !== null && IDEMPOTENT.has(this.method)
   }
 
   /** Whether the body has to be kept as it is sent. */
@@ -116,8 +116,8 @@ export class HttpRequest {
 
   hold(size: number, copy: () => Uint8Array): void {
     this.heldBytes += size
-    if (this.heldBytes > HELD_BYTES_MAX) this.held = null
-    else this.held?.push(copy())
+    if (this.heldBytes > HELD_BYTES_MAX) this.retainedBody = null
+    else this.retainedBody?.push(copy())
   }
 }
 

@@ -171,10 +171,10 @@ export class HttpSession implements UpstreamUser {
         request.tried.push(target)
         continue
       }
-      target.busy++
-      const { outlet } = this.upstream
-      outlet.write(latin1(request.text))
-      for (const chunk of request.held ?? []) outlet.write(chunk)
+      target.pending++
+      const { writer } = this.upstream
+      writer.write(latin1(request.text))
+      for (const chunk of request.retainedBody ?? []) writer.write(chunk)
       return
     }
     const count = request.tried.length
@@ -203,13 +203,13 @@ export class HttpSession implements UpstreamUser {
   }
 
   /** @returns false if the exchange has ended */
-  private passRequest(request: HttpRequest, { outlet }: Upstream): boolean {
-    while (outlet.hasRoom) {
+  private passRequest(request: HttpRequest, { writer }: Upstream): boolean {
+    while (writer.hasRoom) {
       const mp = this.inlet.body(request.body)
       if (mp === null) break
       this.activeAt = this.farm.now
       if (request.holds) bufferForRetry(request, mp)
-      outlet.put(mp)
+      writer.put(mp)
     }
     if (request.body.isMalformed) {
       this.refuse({ status: '400 Bad Request', why: 'the body does not match its headers' })
@@ -225,8 +225,8 @@ export class HttpSession implements UpstreamUser {
   /** Reads response heads until the final one. @returns false if it has not arrived yet, or the exchange has ended */
   private readResponse(request: HttpRequest, upstream: Upstream): boolean {
     for (;;) {
-      const text = upstream.inlet.head()
-      if (text === null && !upstream.inlet.isTooLong) return false
+      const text = upstream.reader.head()
+      if (text === null && !upstream.reader.isTooLong) return false
       const response = text === null ? null : parseResponse(request, text)
       if (response === null) {
         this.refuse({ status: '502 Bad Gateway', why: 'the answer of the server is not HTTP/1' })
@@ -247,7 +247,7 @@ export class HttpSession implements UpstreamUser {
 
   private passResponse(body: HttpBody, upstream: Upstream): boolean {
     while (this.outlet.hasRoom) {
-      const mp = upstream.inlet.body(body)
+      const mp = upstream.reader.body(body)
       if (mp === null) break
       this.activeAt = this.farm.now
       this.outlet.put(mp)
@@ -273,7 +273,7 @@ export class HttpSession implements UpstreamUser {
     const { upstream } = this
     if (upstream === null) return
     this.upstream = null
-    upstream.target.busy--
+    upstream.target.pending--
     if (hasResponded) {
       upstream.target.answered++
       this.farm.targets.requests.answered++
@@ -324,11 +324,11 @@ export class HttpSession implements UpstreamUser {
   private pumpTunnel(): void {
     const { client, inlet, outlet, upstream } = this
     if (upstream === null) return
-    this.passRest(inlet, upstream.outlet)
-    this.passRest(upstream.inlet, outlet)
-    if (client.ended && upstream.outlet.flush()) upstream.tcp.shutdown()
+    this.passRest(inlet, upstream.writer)
+    this.passRest(upstream.reader, outlet)
+    if (client.ended && upstream.writer.flush()) upstream.tcp.shutdown()
     if (upstream.tcp.ended && outlet.flush()) client.shutdown()
-    if (!client.ended || !upstream.tcp.ended || !upstream.outlet.flush()) return
+    if (!client.ended || !upstream.tcp.ended || !upstream.writer.flush()) return
     // Close without a reset: the last bytes may still be in flight to the backend.
     upstream.tcp.close()
     this.releaseUpstream(false, false)

@@ -42,7 +42,7 @@ export interface ForwardedCall {
   /** The record kept for retries; null if the call must not be retried, or is too large to keep. */
   record: Mblk | null
   /** Number of times the call was resent to its session's server. */
-  repeats: number
+  resends: number
   /** Backends that did not answer the call, or do not know its session. */
   readonly tried: BackendTarget[]
 }

@@ -39,7 +39,7 @@ export function rpcFrontend(
     { ...options, hasOwnTls: true },
     client => new RpcFrontendSession(farm, client),
   )
-  targets.onTrouble = target => {
+  targets.onSuspect = target => {
     for (const session of [...frontend.sessions]) session.onUnhealthy(target)
   }
   return { targets, listen: () => frontend.listen(), stop: keepsAddress => frontend.stop(keepsAddress) }

@@ -121,11 +121,11 @@ export class RpcFrontendSession implements FrontendSession {
     if (reader.call.program === CLIENTS_PROGRAM) return this.onClientNames(mp)
     if (!this.admits()) return freemsg(mp)
     const { procedure, xid } = reader.call
-    const { incarnation: life } = reader
-    const isIdempotent = life === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
+    const { incarnation } = reader
+    const isIdempotent = incarnation === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
     // Keep even a non-idempotent call: if the backend never connects, the call has not run and may go to another.
     const record = messageBytes(mp) <= HELD_BYTES_MAX ? dupmsg(mp) : null
-    this.send({ xid, incarnation: life, isIdempotent, record, repeats: 0, tried: [] }, mp)
+    this.send({ xid, incarnation, isIdempotent, record, resends: 0, tried: [] }, mp)
   }
 
   /** @param mp - consumed */
@@ -144,7 +144,7 @@ export class RpcFrontendSession implements FrontendSession {
     const { credentials, program, xid } = reader.call
     try {
       if (credentials.flavor !== AUTH_TLS) {
-        const refusal = access.refusalOf(trust, client.seal, this.endpoints.local.port, program)
+        const refusal = access.checkAccess(trust, client.seal, this.endpoints.local.port, program)
         if (refusal === null) return true
         this.sendToClient(reader.refusalReply(xid, refusal))
       } else if (client.seal !== null || this.callCount > 0) this.beginDrain()
@@ -171,12 +171,12 @@ export class RpcFrontendSession implements FrontendSession {
     if (upstream.wasOpen && !call.isIdempotent && call.incarnation === null) freeRecord(call)
   }
 
-  private selectTarget({ incarnation: life, tried }: ForwardedCall): BackendTarget | null {
+  private selectTarget({ incarnation, tried }: ForwardedCall): BackendTarget | null {
     const { incarnations, targets } = this.farm
-    const known = life === null ? undefined : incarnations.get(life)
+    const known = incarnation === null ? undefined : incarnations.get(incarnation)
     if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
     // Trying any live backend is safe: one that does not know the session rejects the call without running it.
-    if (life !== null) return targets.anyAlive(each => !tried.includes(each))
+    if (incarnation !== null) return targets.anyAlive(each => !tried.includes(each))
     const isFull = this.upstreams.size >= UPSTREAMS_MAX
     return targets.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
   }
@@ -301,7 +301,7 @@ export class RpcFrontendSession implements FrontendSession {
   /** Handles a call that a backend will not answer, retrying it if possible. */
   private retry(call: ForwardedCall, target: BackendTarget, mayHaveRun: boolean): void {
     target.unanswered++
-    const isSameServer = call.incarnation !== null && !target.isDead && call.repeats++ < TRIES_MAX
+    const isSameServer = call.incarnation !== null && !target.isDead && call.resends++ < TRIES_MAX
     const mp = call.record === null ? null : dupmsg(call.record)
     if (isSameServer && mp !== null) {
       // Retry on the same server: it holds the session and knows whether it ran the call.

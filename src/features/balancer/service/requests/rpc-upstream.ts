@@ -51,7 +51,7 @@ export class RpcUpstream {
   /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
   send(call: ForwardedCall, mp: Mblk, now: number): void {
     if (this.calls.size === 0) this.waitingSince = now
-    this.target.busy++
+    this.target.pending++
     this.calls.set(call.xid, call)
     this.waiting = mp
     this.flush()
@@ -88,7 +88,7 @@ export class RpcUpstream {
 
   /** Removes a call from the pending calls. */
   removeCall(call: ForwardedCall): void {
-    if (this.calls.delete(call.xid)) this.target.busy--
+    if (this.calls.delete(call.xid)) this.target.pending--
   }
 
   close(): void {

@@ -34,8 +34,8 @@ export class Upstream {
   readonly port: number
   readonly tcp: TcpConnection
   readonly seal: Seal | null
-  readonly inlet: ConnectionReader
-  readonly outlet: ConnectionWriter
+  readonly reader: ConnectionReader
+  readonly writer: ConnectionWriter
   user: UpstreamUser | null = null
   isConnected = false
   /** Whether this connection has served a request before. */
@@ -60,8 +60,8 @@ export class Upstream {
       settings: { noDelay: true },
     })
     this.seal = sealOrAbort(this.tcp, { address }, ['http/1.1', FORWARDED_PROTOCOL])
-    this.inlet = new ConnectionReader(this.tcp)
-    this.outlet = new ConnectionWriter(this.tcp)
+    this.reader = new ConnectionReader(this.tcp)
+    this.writer = new ConnectionWriter(this.tcp)
     const move = (): void => (this.user === null ? onUnused(this) : this.user.pump())
     this.tcp.onReadable = move
     this.tcp.onWritable = () => this.user?.pump()
@@ -78,7 +78,7 @@ export class Upstream {
 
   abort(): void {
     this.user = null
-    this.outlet.clear()
+    this.writer.clear()
     this.tcp.abort()
   }
 }
@@ -116,7 +116,7 @@ export class UpstreamPool {
     const { target } = upstream
     const waiting = this.idle.get(target) ?? []
     // Extra bytes after the response must not be taken for the response to the next request.
-    const more = upstream.inlet.rest()
+    const more = upstream.reader.rest()
     if (more !== null) freemsg(more)
     if (more !== null || waiting.length >= IDLE_MAX || target.isDead) return upstream.abort()
     upstream.user = null
@@ -124,7 +124,7 @@ export class UpstreamPool {
     upstream.idleSince = this.now
     waiting.push(upstream)
     this.idle.set(target, waiting)
-    upstream.inlet.watchForEnd()
+    upstream.reader.watchForEnd()
     if (!this.sweepTimer.armed) this.armSweep()
   }
 

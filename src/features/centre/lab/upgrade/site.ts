@@ -135,7 +135,7 @@ export class UpgradeSite {
 
   private async boot(): Promise<void> {
     const { world, topology, names, log } = this
-    this.simulation = await Simulation.start(world.features, topology, { world, say: log, isSilent: true })
+    this.simulation = await Simulation.start(world.features, topology, { world, log, isSilent: true })
     for (const [at, name] of names.entries())
       await this.callRepeatedly(
         name,

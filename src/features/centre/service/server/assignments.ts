@@ -23,7 +23,7 @@ export class Assignments {
     this.parts = parts
   }
 
-  of(node: KnownNode): EncodedAssignment {
+  forNode(node: KnownNode): EncodedAssignment {
     const config = this.parts.config.valuesOf(node)
     const upgrade = this.parts.upgrade.packagesOf(node)
     let withConfig = this.encoded.get(config)

@@ -72,9 +72,9 @@ export function builtinCommands(scope: CommandScope): BuiltinCommands {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
       .map(node => {
         const { name, report, reportedMs, isPresent } = node
-        const nodeProblems = findNodeProblems(node, table.assignments.of(node).assignment, {
-          usual: commonVersion,
-          hasTwin: table.hasDuplicate(name),
+        const nodeProblems = findNodeProblems(node, table.assignments.forNode(node).assignment, {
+          usualVersion: commonVersion,
+          hasDuplicate: table.hasDuplicate(name),
           isExpected: table.isExpected(name),
         })
         const { address, version, packages } = report

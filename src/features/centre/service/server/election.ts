@@ -46,7 +46,7 @@ export class CentreElection {
   private readonly reader: SerialTask
   private held: { readonly lease: Lease; readonly term: CentreTerm; isOpen: boolean } | null = null
   /** All calls that wait for this centre share one promise. */
-  private waiting: { readonly over: Promise<void>; readonly end: () => void } | null = null
+  private waiting: { readonly done: Promise<void>; readonly end: () => void } | null = null
   private acquiring: Promise<unknown> = Promise.resolve()
   /** When the store last answered this centre; null if it never has. */
   private readAt: Instant | null = null
@@ -100,9 +100,9 @@ export class CentreElection {
           this.waiting = null
         },
       )
-      this.waiting = { over: done, end }
+      this.waiting = { done, end }
     }
-    await this.waiting.over
+    await this.waiting.done
     return this.term
   }
 
@@ -121,7 +121,7 @@ export class CentreElection {
       this.readError = error as Error
       this.other = null
     }
-    this.reader.in(PAUSE_MS)
+    this.reader.schedule(PAUSE_MS)
   }
 
   private run(): Promise<void> {

@@ -15,8 +15,8 @@ const NAMES_MAX = 4
 
 export interface NodeProblemContext {
   /** The version of Putnext that most nodes run. */
-  readonly usual: string
-  readonly hasTwin: boolean
+  readonly usualVersion: string
+  readonly hasDuplicate: boolean
   /** True if the centre has just become active, and the node may still be looking for it. */
   readonly isExpected: boolean
 }
@@ -30,12 +30,12 @@ export function mostCommonVersion(nodes: Iterable<KnownNode>): string {
 export function findNodeProblems(
   { report, isPresent }: KnownNode,
   assignment: Assignment,
-  { usual, hasTwin, isExpected }: NodeProblemContext,
+  { usualVersion, hasDuplicate, isExpected }: NodeProblemContext,
 ): NodeOverview['troubles'] {
   if (!isPresent) return [{ trouble: isExpected ? 'unheard' : 'absent', reason: '' }]
   const found: { trouble: NodeProblem; reason: string }[] = []
   const add = (trouble: NodeProblem, reason = ''): void => void found.push({ trouble, reason })
-  if (hasTwin) add('twin')
+  if (hasDuplicate) add('twin')
   const isRefused = report.refused !== null && report.seen === assignment.id
   if (isRefused) add('refused', report.refused!)
   for (const problem of new Set(report.health.problems)) add('failing', problem)
@@ -47,8 +47,8 @@ export function findNodeProblems(
   if (!isRefused && report.serving && (report.applied !== assignment.id || missing.length > 0))
     add('behind', missing.map(({ name, version }) => `needs ${name} ${version}`).join(', '))
   // An upgrade decides the version of a node that gets Putnext as a package.
-  if (report.version !== usual && !assignment.packages.some(({ kind }) => kind === 'putnext'))
-    add('drift', `putnext ${report.version}, not ${usual}`)
+  if (report.version !== usualVersion && !assignment.packages.some(({ kind }) => kind === 'putnext'))
+    add('drift', `putnext ${report.version}, not ${usualVersion}`)
   return found
 }
 

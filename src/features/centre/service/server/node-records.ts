@@ -88,7 +88,7 @@ export class NodeRecords {
   }
 
   private schedule(ms: number): void {
-    if (!this.isScheduled) this.writer.in(ms)
+    if (!this.isScheduled) this.writer.schedule(ms)
     this.isScheduled = true
   }
 

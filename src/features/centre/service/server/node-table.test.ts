@@ -14,7 +14,7 @@ it('answers the next nodes once the stack has sent the former replies, or has st
   const counters = { reports: 0, assignments: 0 }
   const table = new NodeTable(runtime, { update: () => {} } as unknown as NodeRecords, 500, counters)
   const assignment = { id: 'old' }
-  table.assignments = { of: () => ({ assignment, reply: {} }) } as unknown as Assignments
+  table.assignments = { forNode: () => ({ assignment, reply: {} }) } as unknown as Assignments
   const call = { signal: new AbortController().signal, stepAside: () => {} }
   for (let n = 0; n < 500; n++) void table.follow({ name: `n${n}`, own: {}, seen: 'old' } as Report, [], call)
   function answeredAfter(turns: number): number {

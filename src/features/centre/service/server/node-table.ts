@@ -29,7 +29,7 @@ const ARRIVAL_MS = 2 * (HOLD_MS + GRACE_MS)
 interface Follower {
   /** Ends the poll; without one, makes the node absent. */
   readonly timer: Timer
-  answer: ((reply: CentreReply) => void) | null
+  resolvePoll: ((reply: CentreReply) => void) | null
   /** The incarnation before the current one. If it reports again, two nodes have this name. */
   formerIncarnation: number | null
   duplicateUntil: Instant | null
@@ -118,10 +118,10 @@ export class NodeTable {
     const spreadMs = this.runtime.random.below(isNew ? HOLD_MS / 2 : HOLD_MS / 10)
     this.arm(follower, this.watched.has(name) ? WATCHED_REPORT_MS : HOLD_MS - spreadMs)
     return new Promise(resolve => {
-      follower.answer = resolve
+      follower.resolvePoll = resolve
       // The connection is gone, so the node counts as absent unless it comes back soon.
       call.signal.onabort = () => {
-        if (follower.answer === resolve) this.answer(follower, UNCHANGED)
+        if (follower.resolvePoll === resolve) this.answer(follower, UNCHANGED)
       }
     })
   }
@@ -130,10 +130,10 @@ export class NodeTable {
     const known = this.followers.get(name)
     if (known !== undefined) return known
     const timer = new Timer(() => {
-      if (follower.answer !== null) this.answer(follower, UNCHANGED)
+      if (follower.resolvePoll !== null) this.answer(follower, UNCHANGED)
       else this.set({ ...this.nodes.get(name)!, isPresent: false })
     })
-    const follower: Follower = { timer, answer: null, formerIncarnation: null, duplicateUntil: null }
+    const follower: Follower = { timer, resolvePoll: null, formerIncarnation: null, duplicateUntil: null }
     this.followers.set(name, follower)
     return follower
   }
@@ -142,7 +142,7 @@ export class NodeTable {
   private changeIncarnation(follower: Follower, before: KnownNode, { name, life }: Report): void {
     if (follower.formerIncarnation === life) follower.duplicateUntil = this.deadlineIn(DUPLICATE_MS)
     follower.formerIncarnation = before.report.life
-    if (follower.answer === null) return
+    if (follower.resolvePoll === null) return
     const hint = 'give each node its own name'
     this.answer(
       follower,
@@ -159,7 +159,7 @@ export class NodeTable {
   /** @returns null if the node has seen its assignment */
   private updateFor(node: KnownNode): CentreReply | null {
     try {
-      const { assignment, reply } = this.assignments.of(node)
+      const { assignment, reply } = this.assignments.forNode(node)
       if (assignment.id === node.report.seen) return null
       this.counters.assignments++
       this.runtime.watcher?.mark({
@@ -174,12 +174,12 @@ export class NodeTable {
   }
 
   private answer(follower: Follower, reply: CentreReply): void {
-    const { answer } = follower
-    if (answer === null) return
-    follower.answer = null
+    const { resolvePoll } = follower
+    if (resolvePoll === null) return
+    follower.resolvePoll = null
     // A node checks and stores a new assignment before it reports again.
     this.arm(follower, reply === UNCHANGED ? GRACE_MS : HOLD_MS + GRACE_MS)
-    answer(reply)
+    resolvePoll(reply)
   }
 
   private deadlineIn(ms: number): Instant {
@@ -211,7 +211,7 @@ export class NodeTable {
       if (left-- === 0) return this.runtime.timers.arm(this.reassigner, this.deadlineIn(1))
       this.outdated.delete(name)
       const follower = this.followers.get(name)
-      if (follower === undefined || follower.answer === null) continue
+      if (follower === undefined || follower.resolvePoll === null) continue
       const update = this.updateFor(this.nodes.get(name)!)
       if (update !== null) this.answer(follower, update)
     }
@@ -224,7 +224,7 @@ export class NodeTable {
     for (const name of watched) {
       this.watched.set(name, (this.watched.get(name) ?? 0) + 1)
       const follower = this.followers.get(name)
-      if (follower?.answer && follower.timer.at > this.deadlineIn(WATCHED_REPORT_MS))
+      if (follower?.resolvePoll && follower.timer.at > this.deadlineIn(WATCHED_REPORT_MS))
         this.arm(follower, WATCHED_REPORT_MS)
     }
     return () => {

@@ -79,7 +79,7 @@ export class CentreTerm {
         }),
       reassign: names => table.reassign(names),
       watchClosely: names => table.watchClosely(names),
-      assignmentOf: node => table.assignments.of(node).assignment,
+      assignmentOf: node => table.assignments.forNode(node).assignment,
       findMistakes: context.findMistakes,
       restartKeysOf: context.restartKeysOf,
       restartedServicesOf: context.restartedServicesOf,

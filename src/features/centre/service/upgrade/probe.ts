@@ -34,7 +34,7 @@ export function checkProbe({ host }: CentreContext, probe: string): void {
 export class UpgradeProbe {
   readonly results = new Map<
     string,
-    UpgradeProbeCounts & { readonly life: number; readonly sinceMs: number }
+    UpgradeProbeCounts & { readonly incarnation: number; readonly sinceMs: number }
   >()
   private readonly context: CentreContext
   private isCalling = false
@@ -46,9 +46,9 @@ export class UpgradeProbe {
   /** Starts calls for the nodes that have had the fewest, unless the last ones still run. */
   async call(probe: string, nodes: readonly PackageUser[], nowMs: number): Promise<void> {
     const { results } = this
-    for (const { name, life } of nodes)
-      if (results.get(name)?.life !== life)
-        results.set(name, { life, sinceMs: nowMs, calls: 0, errors: 0, failure: '' })
+    for (const { name, life: incarnation } of nodes)
+      if (results.get(name)?.incarnation !== incarnation)
+        results.set(name, { incarnation, sinceMs: nowMs, calls: 0, errors: 0, failure: '' })
     if (this.isCalling) return
     this.isCalling = true
     const due = nodes

@@ -21,7 +21,7 @@ function storeOf(letters: string, device: 'none' | 'works' | 'silent'): StoreObs
     }
     return { answer, failure: letters[at] === 'u' ? 'timed out' : null }
   })
-  return { all, ofNodes: new Map(all.map(one => [one.answer.name, one])) }
+  return { all, byNode: new Map(all.map(one => [one.answer.name, one])) }
 }
 
 it.each<[string, Parameters<typeof storeOf>[1], string, string | null]>([

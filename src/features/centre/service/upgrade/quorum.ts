@@ -19,12 +19,12 @@ export interface MemberObservation {
 
 export interface StoreObservations {
   /** Of the nodes that use the package and have a replicated store, by the node's name. */
-  readonly ofNodes: ReadonlyMap<string, MemberObservation>
+  readonly byNode: ReadonlyMap<string, MemberObservation>
   /** Of all addresses, also those of members that the centre does not manage. */
   readonly all: readonly MemberObservation[]
 }
 
-export const NO_OBSERVATIONS: StoreObservations = { ofNodes: new Map(), all: [] }
+export const NO_OBSERVATIONS: StoreObservations = { byNode: new Map(), all: [] }
 
 function leaderOf({ all }: StoreObservations, { cluster }: MembersReply): MembersReply | undefined {
   return all
@@ -47,19 +47,19 @@ function unavailableReason({ all }: StoreObservations, { id, silent, behind }: M
 }
 
 /** Whether the centre has ever had an answer from this node's member. */
-export const hasResponded = ({ ofNodes }: StoreObservations, node: string): boolean =>
-  (ofNodes.get(node)?.answer ?? null) !== null
+export const hasResponded = ({ byNode }: StoreObservations, node: string): boolean =>
+  (byNode.get(node)?.answer ?? null) !== null
 
 /** Whether a node's member answers the centre, and its leader can rely on it. */
 export function isWorking(stores: StoreObservations, node: string): boolean {
-  const answer = stores.ofNodes.get(node)?.answer ?? null
+  const answer = stores.byNode.get(node)?.answer ?? null
   const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
   return member != null && unavailableReason(stores, member) === null
 }
 
 /** @returns the fault that clients or the leader find with a node's member; an election is none */
 export function memberFault(stores: StoreObservations, node: string): string | null {
-  const { answer = null, failure = null } = stores.ofNodes.get(node) ?? {}
+  const { answer = null, failure = null } = stores.byNode.get(node) ?? {}
   if (failure !== null) return `its store does not answer the centre: ${failure}`
   const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
   const unavailability = member == null ? null : unavailableReason(stores, member)
@@ -74,7 +74,7 @@ export function memberFault(stores: StoreObservations, node: string): string | n
 export function quorumShortfall(stores: StoreObservations, nodes: readonly string[]): string | null {
   const answers: MembersReply[] = []
   for (const node of nodes) {
-    const sighting = stores.ofNodes.get(node)
+    const sighting = stores.byNode.get(node)
     if (sighting?.answer === null && sighting.failure === null) return `${node}'s store has not answered yet`
     if (sighting?.answer?.stage === MemberStage.FOLLOWING || sighting?.answer?.stage === MemberStage.LEADING)
       answers.push(sighting.answer)

@@ -52,7 +52,7 @@ export type RolloutStep = { readonly next: Upgrade } | { readonly waiting: strin
 
 interface Observation {
   readonly condition: 'healthy' | 'unhealthy' | 'missing'
-  readonly life: number
+  readonly incarnation: number
   readonly sinceMs: number
   readonly memory: MemoryTrend
 }
@@ -140,8 +140,9 @@ export class Rollout {
 
   private observe(node: PackageUser, condition: Observation['condition'], nowMs: number): Observation {
     const last = this.observed.get(node.name)
-    if (last?.condition === condition && (condition === 'missing' || last.life === node.life)) return last
-    const observation = { condition, life: node.life, sinceMs: nowMs, memory: new MemoryTrend() }
+    if (last?.condition === condition && (condition === 'missing' || last.incarnation === node.life))
+      return last
+    const observation = { condition, incarnation: node.life, sinceMs: nowMs, memory: new MemoryTrend() }
     this.observed.set(node.name, observation)
     return observation
   }

@@ -42,14 +42,14 @@ export class StoreSurvey {
       if (nowMs >= one.dueMs) void this.query(endpoint, one, nowMs)
       return one
     }
-    const ofNodes = new Map([...endpoints].map(([name, endpoint]) => [name, visit(endpoint)]))
-    const listed = [...ofNodes.values()].flatMap(({ answer }) => answer?.members ?? [])
+    const byNode = new Map([...endpoints].map(([name, endpoint]) => [name, visit(endpoint)]))
+    const listed = [...byNode.values()].flatMap(({ answer }) => answer?.members ?? [])
     for (const member of listed) {
       const one = visit(member)
       // A node with several links may report an address at which the centre does not reach its store.
-      if (ofNodes.get(member.name)?.answer === null && one.answer !== null) ofNodes.set(member.name, one)
+      if (byNode.get(member.name)?.answer === null && one.answer !== null) byNode.set(member.name, one)
     }
-    return { ofNodes, all: [...this.queries.values()] }
+    return { byNode, all: [...this.queries.values()] }
   }
 
   private async query(endpoint: MemberAddress, query: MemberQuery, nowMs: number): Promise<void> {

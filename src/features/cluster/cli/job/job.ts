@@ -331,7 +331,7 @@ export const jobCancel: CommandRun = async invocation => {
       if (end === null) cancelled.push(id)
       else {
         ended.push({ id, state: end.state })
-        out.note(`job ${id} had ended: ${end.state}${end.why === '' ? '' : `, ${end.why}`}`)
+        out.note(`job ${id} had ended: ${end.state}${end.reason === '' ? '' : `, ${end.reason}`}`)
       }
     } catch (error) {
       // Keep cancelling the other jobs.

@@ -128,11 +128,11 @@ export async function waitFor(invocation: Invocation, job: string): Promise<unde
 export async function cancel(
   invocation: Invocation,
   job: string,
-): Promise<{ readonly state: string; readonly why: string } | null> {
+): Promise<{ readonly state: string; readonly reason: string } | null> {
   const { store, name, known } = await find(invocation, job)
   const state = await cancelJob(store, name, job)
   if (state === null) return null
-  if (isOver(state)) return { state: stateOf({ ...known, state }), why: state.problem }
+  if (isOver(state)) return { state: stateOf({ ...known, state }), reason: state.problem }
   throw new StackError(
     'ERR_CONFLICT',
     `job ${job} is publishing its output, and cannot be cancelled any more`,

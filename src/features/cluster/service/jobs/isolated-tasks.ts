@@ -4,7 +4,7 @@ import { closedNetworkArgv, type HostProxy, serveHostProxy } from '../../../../s
 
 export interface TaskNetwork {
   /** The words before the task's command. */
-  readonly words: readonly string[]
+  readonly argvPrefix: readonly string[]
   readonly env: Readonly<Record<string, string>>
 }
 
@@ -15,12 +15,12 @@ export class IsolatedTasks {
 
   /** @throws StackError `ERR_ACCESS` where namespaces are barred */
   async network(): Promise<TaskNetwork> {
-    const words = (this.commandPrefix ??= isolationCommand())
+    const argvPrefix = (this.commandPrefix ??= isolationCommand())
     this.proxy ??= serveHostProxy().catch(error => {
       this.proxy = null
       throw error
     })
-    return { words, env: { PUTNEXT_HOST_DOOR: (await this.proxy).path } }
+    return { argvPrefix, env: { PUTNEXT_HOST_DOOR: (await this.proxy).path } }
   }
 
   close(): void {

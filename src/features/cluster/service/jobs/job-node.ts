@@ -48,12 +48,12 @@ export class JobNode {
   }
 
   /** Whether the store has been read. */
-  get isKnown(): boolean {
-    return this.mirror.isKnown
+  get isLoaded(): boolean {
+    return this.mirror.isSynced
   }
 
   /** The reason why this node takes no tasks; null while it is healthy. */
-  get trouble(): string | null {
+  get fault(): string | null {
     return this.offering.fault
   }
 
@@ -67,7 +67,7 @@ export class JobNode {
   private reconcile(): void {
     this.runs.follow()
     const { incarnation } = this.context.member
-    if (incarnation === null || !this.mirror.isKnown) return
+    if (incarnation === null || !this.mirror.isSynced) return
     this.runs.beginAll(incarnation)
     this.offering.reconcile()
     this.scheduler.reconcile(incarnation)
@@ -86,7 +86,7 @@ export class JobNode {
       const prefix = id === null ? board.keys.prefix : board.jobKey(id)
       const { values } = await store.list(prefix, { keysOnly: true })
       const isBehind = (): boolean => values.some(({ modRevision }) => modRevision > board.revision)
-      while (!isLate && (isBehind() || !this.isKnown)) await delay(time, POLL_MS)
+      while (!isLate && (isBehind() || !this.isLoaded)) await delay(time, POLL_MS)
       isCurrent = true
     }
     const ask = async (): Promise<void> => {

@@ -35,11 +35,11 @@ export interface TaskEnd {
   /** Exit code; -1 if the program did not exit by itself. */
   readonly exitCode: number
   /** Why the program did not exit by itself; empty if it did. */
-  readonly trouble: string
+  readonly failure: string
   /** Whether a retry is pointless, because the job is at fault rather than this run. */
   readonly isFinal?: boolean
   /** The reason why the program is not to blame: its node is unhealthy, or no reachable node has its files. */
-  readonly setback?: 'node' | 'files'
+  readonly externalCause?: 'node' | 'files'
   /** True if the run ended before the program was asked to stop. */
   readonly isUnprompted?: boolean
 }
@@ -56,7 +56,7 @@ export function taskEnded(job: Job, index: number, end: TaskEnd, nowMs: number):
   const isFailure = end.exitCode !== 0
   const failures = task.failures + (isFailure ? 1 : 0)
   const isRetry = isFailure && end.isFinal !== true && job.cancelled === '' && failures <= job.order.retries
-  const { exitCode, trouble: problem } = end
+  const { exitCode, failure: problem } = end
   const state = isRetry ? TaskState.WAITING : TaskState.ENDED
   return withTask(job, index, { ...task, state, failures, exitCode, trouble: problem }, nowMs)
 }

@@ -74,7 +74,8 @@ export class JobLogs {
   /** @returns null if the node does not answer */
   private async fromPeer(node: string, request: OutputRequest): Promise<OutputChunk | null> {
     const there = this.view.offers.get(node)
-    const answer = there && (await this.peers.ask(there, peer => peer.output(request)).catch(() => undefined))
+    const answer =
+      there && (await this.peers.call(there, peer => peer.output(request)).catch(() => undefined))
     return answer === undefined ? null : accepted(answer).chunk
   }
 
@@ -105,8 +106,8 @@ export class JobLogs {
     if (isOwn) return found
     // Ignore a node that fails: it has died, or does not support this request.
     const ask = async (offer: ResourceOffer): Promise<readonly JobStart[]> =>
-      accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
-    const others = await Promise.all(this.view.others.map(offer => ask(offer).catch(() => [])))
+      accepted(await this.peers.call(offer, peer => peer.earlier({ id, isOwn: true }))).starts
+    const others = await Promise.all(this.view.peerOffers.map(offer => ask(offer).catch(() => [])))
     return [...found, ...others.flat()]
       .sort((a, b) => a.task - b.task || (a.number < b.number ? -1 : 1))
       .slice(-STARTS)
@@ -118,6 +119,6 @@ export class JobLogs {
       return { number, ...(await this.outputs.read({ id, task, number }, stream, offset)) }
     const there = this.view.offers.get(node)
     if (there === undefined) throw new StackError('ERR_NOT_FOUND', `${node} does not answer`)
-    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).chunk
+    return accepted(await this.peers.call(there, peer => peer.earlierOutput({ node, output }))).chunk
   }
 }

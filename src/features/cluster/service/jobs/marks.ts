@@ -44,7 +44,7 @@ export const startedMark = (cluster: string, start: TaskStart): Mark => ({
 export const endedMark = (
   cluster: string,
   start: TaskStart,
-  { exitCode, trouble: problem }: TaskEnd,
+  { exitCode, failure: problem }: TaskEnd,
 ): Mark => ({
   ...jobMark(start.id, `ends task ${start.task} of job ${start.id}: ${problem || `exit code ${exitCode}`}`),
   because: [nameOf(cluster, start, 'started')],

@@ -55,7 +55,7 @@ export class Offering {
   /** Takes no tasks for a while, and longer each time: a check may pass although real tasks fail. */
   taskFailed(problem: string): void {
     if (this.fault !== null) return
-    this.checking.in(backoff(BACKOFF_MS, BACKOFF_MS_MAX, this.failures++))
+    this.checking.schedule(backoff(BACKOFF_MS, BACKOFF_MS_MAX, this.failures++))
     this.setProblem(problem)
   }
 
@@ -87,7 +87,7 @@ export class Offering {
     // A task has failed meanwhile, and has set the time of the next check.
     if (this.fault !== before) return
     this.setProblem(found ?? null)
-    if (found !== undefined) this.checking.in(found === null ? CHECK_MS : BACKOFF_MS)
+    if (found !== undefined) this.checking.schedule(found === null ? CHECK_MS : BACKOFF_MS)
   }
 
   private async publish(): Promise<void> {
@@ -95,7 +95,7 @@ export class Offering {
     const { desiredState: wanted, fault: problem, isWithdrawn } = this
     if (this.isPublished) return
     const key = board.offerKey(member.name)
-    const faultKey = clusterKeys(cluster).trouble(`${member.name}/jobs`)
+    const faultKey = clusterKeys(cluster).problem(`${member.name}/jobs`)
     this.published = null
     try {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {

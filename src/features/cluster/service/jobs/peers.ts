@@ -37,7 +37,7 @@ export class JobPeers {
   }
 
   /** @throws StackError if the peer is unreachable, or belongs to another cluster; any error from `action` */
-  async ask<T>({ address, port }: ResourceOffer, action: (peer: JobsV1Client) => Promise<T>): Promise<T> {
+  async call<T>({ address, port }: ResourceOffer, action: (peer: JobsV1Client) => Promise<T>): Promise<T> {
     const key = `${address} ${port}`
     let client = this.clients.get(key)
     if (client === undefined) {
@@ -71,7 +71,7 @@ export class JobPeers {
   ): Promise<void> {
     for (const offer of offers)
       try {
-        return await this.ask(offer, async peer => {
+        return await this.call(offer, async peer => {
           let have = await put(0, new Uint8Array(0))
           // Fetch the next chunks while the current ones are written.
           for (let coming = fetchChunks(peer, hash, have, size); have < size;) {

@@ -19,7 +19,7 @@ export interface LiveMember {
 export interface PlanInput {
   /** Jobs by number. */
   readonly jobs: ReadonlyMap<number, Job>
-  readonly pasts: ReadonlyMap<number, readonly TaskHistory[]>
+  readonly histories: ReadonlyMap<number, readonly TaskHistory[]>
   /** Offers by member name. */
   readonly offers: ReadonlyMap<string, ResourceOffer>
   readonly members: readonly LiveMember[]
@@ -32,9 +32,9 @@ export interface JobChange {
   /** The job's new state; null deletes the job. */
   readonly job: Job | null
   /** The new pasts of its tasks, if they change. */
-  readonly pasts?: readonly TaskHistory[]
+  readonly histories?: readonly TaskHistory[]
   /** Members that must be gone for this change to apply. */
-  readonly gone: readonly LiveMember[]
+  readonly departed: readonly LiveMember[]
 }
 
 interface MemberCapacity extends LiveMember {
@@ -43,7 +43,7 @@ interface MemberCapacity extends LiveMember {
   memory: number
 }
 
-export function plan({ jobs, pasts, offers, members, revision }: PlanInput, nowMs: number): JobChange[] {
+export function plan({ jobs, histories, offers, members, revision }: PlanInput, nowMs: number): JobChange[] {
   const changes = new Map<number, JobChange>()
   const present = new Set(members.map(({ incarnation }) => incarnation))
   const capacities = new Map<bigint, MemberCapacity>()
@@ -55,9 +55,13 @@ export function plan({ jobs, pasts, offers, members, revision }: PlanInput, nowM
   const open: [id: number, history: JobHistory][] = []
   for (const [id, known] of [...jobs].sort(([a], [b]) => a - b)) {
     if (hasJobEnded(known)) continue
-    const { history, gone } = withoutLost({ job: known, pasts: pasts.get(id) ?? [] }, present, nowMs)
+    const { history, departed } = withoutLost(
+      { job: known, histories: histories.get(id) ?? [] },
+      present,
+      nowMs,
+    )
     const { job } = history
-    if (gone.length > 0) changes.set(id, { id, ...history, gone })
+    if (departed.length > 0) changes.set(id, { id, ...history, departed })
     if (hasJobEnded(job)) continue
     open.push([id, history])
     for (const { state, incarnation } of job.tasks)
@@ -66,15 +70,15 @@ export function plan({ jobs, pasts, offers, members, revision }: PlanInput, nowM
   for (const [id, history] of open) {
     const { job } = history
     if (job.cancelled !== '' || !job.tasks.some(({ state }) => state === TaskState.WAITING)) continue
-    if (lacksFiles(history.pasts)) continue
+    if (lacksFiles(history.histories)) continue
     const placed = schedule(history, [...capacities.values()], revision, nowMs)
-    if (placed !== null) changes.set(id, { gone: [], ...changes.get(id), id, job: placed })
+    if (placed !== null) changes.set(id, { departed: [], ...changes.get(id), id, job: placed })
     // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
     else if (lacking(job.order, job.submitter, capacities.values()) === null) break
   }
   const ended = [...jobs].filter(([, job]) => hasJobEnded(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)
   for (const [id] of ended.slice(0, Math.max(0, ended.length - ENDED_JOBS_MAX)))
-    changes.set(id, { id, job: null, gone: [] })
+    changes.set(id, { id, job: null, departed: [] })
   return [...changes.values()]
 }
 
@@ -82,7 +86,7 @@ function withoutLost(
   known: JobHistory,
   present: ReadonlySet<bigint>,
   nowMs: number,
-): { history: JobHistory; gone: LiveMember[] } {
+): { history: JobHistory; departed: LiveMember[] } {
   const departed: LiveMember[] = []
   let history = known
   for (const [index, { state, node, incarnation }] of known.job.tasks.entries()) {
@@ -90,7 +94,7 @@ function withoutLost(
     departed.push({ name: node, incarnation })
     history = afterLoss(history, index, nowMs)
   }
-  return { history, gone: departed }
+  return { history, departed }
 }
 
 function reserve(capacity: MemberCapacity | undefined, { cpus, memory }: Order): void {
@@ -104,7 +108,7 @@ const fits = ({ cpus, memory }: { readonly cpus: number; readonly memory: number
 
 /** Assigns all of a job's waiting tasks, each to a different node; null if not all of them fit. */
 function schedule(
-  { job, pasts }: JobHistory,
+  { job, histories }: JobHistory,
   capacities: readonly MemberCapacity[],
   number: bigint,
   nowMs: number,
@@ -119,7 +123,7 @@ function schedule(
       !busy.has(incarnation) && fits(offer, order) && mayRun(offer.submitters, submitter),
   )
   // A node that fails a task is always free, so wait for the others, unless they are too few.
-  const trusted = eligible.filter(({ name }) => !isAvoided(pasts, name))
+  const trusted = eligible.filter(({ name }) => !isAvoided(histories, name))
   const free = (trusted.length >= waiting.length ? trusted : eligible).filter(capacity =>
     fits(capacity, order),
   )

@@ -42,7 +42,7 @@ const JOB_EXEC_ERRORS = /^E(NOENT|ACCES|PERM|NOEXEC|NOTDIR|ISDIR|LOOP|NAMETOOLON
 /** Time limit of the program that checks a node's health, in ms. */
 const PROBE_MS = 30_000
 const POLL_MS = 20
-const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
+const STOPPED: TaskEnd = { exitCode: -1, failure: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
   private readonly context: JobRunnerContext
@@ -122,7 +122,7 @@ export class JobRunner implements TaskRunner {
     if (isStopped()) return STOPPED
     const end = await this.programs.run(
       {
-        command: [...(closed?.words ?? []), ...order.command],
+        command: [...(closed?.argvPrefix ?? []), ...order.command],
         cwd: work,
         env: { ...env, ...closed?.env },
         output: { directory: output, limits: { ...LIMITS, isFollowed: launch.isFollowed } },
@@ -194,20 +194,20 @@ function noProgram(name: string, files: Launch['order']['files']): string {
 
 const nodeProblem = (problem: string): TaskEnd => ({
   exitCode: -1,
-  trouble: truncateProblem(problem),
-  setback: 'node',
+  failure: truncateProblem(problem),
+  externalCause: 'node',
 })
 const cannotStart = (reason: string): string => `processes cannot be started: ${reason}`
 
 /** Converts an error of a task's preparation. */
 function notStarted(error: Error): TaskEnd {
   if (error instanceof MissingFile)
-    return { exitCode: -1, trouble: truncateProblem(error.message), setback: 'files' }
+    return { exitCode: -1, failure: truncateProblem(error.message), externalCause: 'files' }
   if (!(error instanceof StackError && error.code === 'ERR_ACCESS')) return nodeProblem(error.message)
   const problem = truncateProblem(
     error.hint === undefined ? error.message : `${error.message}; ${error.hint}`,
   )
-  return { exitCode: NOT_RUNNABLE, trouble: problem, isFinal: true, isUnprompted: true }
+  return { exitCode: NOT_RUNNABLE, failure: problem, isFinal: true, isUnprompted: true }
 }
 
 function failedStart(errno: string, { command: [program], files }: Order): TaskEnd {
@@ -218,7 +218,7 @@ function failedStart(errno: string, { command: [program], files }: Order): TaskE
   )
   return {
     exitCode: isMissing ? NOT_FOUND : NOT_RUNNABLE,
-    trouble: problem,
+    failure: problem,
     isFinal: true,
     isUnprompted: true,
   }
@@ -230,11 +230,11 @@ function taskEnd(
 ): TaskEnd {
   const lost = outputTrouble === null ? [] : [`${OUTPUT_LOST}: ${outputTrouble}`]
   if (by === 'late')
-    return { exitCode: -1, trouble: 'it was killed because the store did not answer in time' }
-  if (by === 'kill') return { exitCode: -1, trouble: 'its node had to stop it' }
+    return { exitCode: -1, failure: 'it was killed because the store did not answer in time' }
+  if (by === 'kill') return { exitCode: -1, failure: 'its node had to stop it' }
   if (by === 'lost' || (exitCode < 0 && by === 'itself'))
     return nodeProblem('the process that watched it was ended')
-  if (by !== 'timeout') return { exitCode, trouble: lost.join(), isUnprompted: by === 'itself' }
+  if (by !== 'timeout') return { exitCode, failure: lost.join(), isUnprompted: by === 'itself' }
   const problem = [`it took longer than ${order.timeoutMs / 1_000} s`, ...lost].join(', and ')
-  return { exitCode: TIMED_OUT, trouble: problem, isUnprompted: true }
+  return { exitCode: TIMED_OUT, failure: problem, isUnprompted: true }
 }

@@ -46,11 +46,11 @@ export class JobScheduler {
 
   private async decide(): Promise<void> {
     const { board, member, time, cluster, nowMs } = this.context
-    const { jobs, pasts, offers, revision } = board
+    const { jobs, pasts: histories, offers, revision } = board
     // Wait until the local mirror shows the previous decision.
     if (member.view === null || revision < this.decidedAt) return
     const { members } = member.view
-    const changes = plan({ jobs, pasts, offers, members, revision }, nowMs()).slice(0, CHANGES_MAX)
+    const changes = plan({ jobs, histories, offers, members, revision }, nowMs()).slice(0, CHANGES_MAX)
     const operations = [...changes.map(change => this.operationOf(change)), ...this.leftovers()]
     if (operations.length === 0) return
     if (time.watcher != null)
@@ -82,7 +82,7 @@ export class JobScheduler {
    * Builds a store operation that succeeds only if the job is unchanged since it was read, its former nodes are gone,
    * and its new nodes have not changed their offers.
    */
-  private operationOf({ id, job, pasts, gone }: JobChange): Operation {
+  private operationOf({ id, job, histories, departed }: JobChange): Operation {
     const { board, xdr, cluster } = this.context
     const key = board.jobKey(id)
     const { here } = clusterKeys(cluster)
@@ -92,15 +92,17 @@ export class JobScheduler {
     )
     const compares = [
       unchanged(key, board.revisions.get(id)!),
-      ...gone.map(({ name, incarnation }) => ({
+      ...departed.map(({ name, incarnation }) => ({
         ...createdAt(here(name), incarnation),
         result: Comparison.NOT_EQUAL,
       })),
       ...placed.map(({ node }) => unchanged(board.offerKey(node), board.offerRevisions.get(node)!)),
     ]
     const success = [job === null ? remove(key) : put(key, xdr.encode(jobXdr, job))]
-    if (pasts !== undefined)
-      success.push(put(board.historiesKey(id), xdr.encode(storedHistoriesXdr, { format: 1, pasts })))
+    if (histories !== undefined)
+      success.push(
+        put(board.historiesKey(id), xdr.encode(storedHistoriesXdr, { format: 1, pasts: histories })),
+      )
     return { kind: OperationKind.TXN, txn: { compares, success, failure: [] } }
   }
 }

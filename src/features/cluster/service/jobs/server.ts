@@ -150,7 +150,7 @@ export class JobServer {
 
   /** The reason why this node takes no tasks; null while it is healthy. */
   get fault(): string | null {
-    return this.jobs.trouble
+    return this.jobs.fault
   }
 
   private async listen(): Promise<void> {
@@ -229,7 +229,7 @@ export class JobServer {
     const { member, addresses, submitters } = this.options
     if (isOwnHost(address) || addresses.includes(address)) return ''
     if (member.view?.members.some(entry => entry.address === address)) return ''
-    if (this.view.others.some(offer => offer.addresses.includes(address))) return ''
+    if (this.view.peerOffers.some(offer => offer.addresses.includes(address))) return ''
     return submitters.length > 0 && mayRun(submitters, address) ? address : null
   }
 
@@ -255,13 +255,13 @@ export class JobServer {
 
   private async submit(order: Order, submitter: string, request?: Request): Promise<number> {
     checkOrder(order)
-    await this.view.known()
-    const { others } = this.view
+    await this.view.waitUntilLoaded()
+    const { peerOffers } = this.view
     for (const file of order.files) {
       if ((await this.files.find(file.hash)) === null)
         throw new StackError('ERR_NOT_FOUND', `the file ${file.name} was not sent`, { hint: 'send it first' })
       // Copy the file, so that another node has it if this one dies before the job runs.
-      for (const offer of others) if (await this.isCopied(offer, file)) break
+      for (const offer of peerOffers) if (await this.isCopied(offer, file)) break
     }
     return this.jobs.submit(order, submitter, request?.key, request?.isFollowed)
   }
@@ -269,7 +269,7 @@ export class JobServer {
   private async isCopied(offer: ResourceOffer, file: File): Promise<boolean> {
     try {
       const timeoutMs = COPY_MS
-      accepted(await this.peers.ask(offer, peer => peer.copy(file, { timeoutMs })))
+      accepted(await this.peers.call(offer, peer => peer.copy(file, { timeoutMs })))
       return true
     } catch {
       return false
@@ -281,7 +281,7 @@ export class JobServer {
     const { hash, size } = file
     const found = await this.files.find(hash)
     if (found !== null) return found
-    await this.peers.fetch(this.view.others, file, (offset, bytes) =>
+    await this.peers.fetch(this.view.peerOffers, file, (offset, bytes) =>
       this.files.put({ hash, size, offset, bytes }),
     )
     return (await this.files.find(hash))!
@@ -292,7 +292,7 @@ export class JobServer {
     const { board } = this.jobs
     while (!this.isClosed) {
       // A node that is cut off does not know which jobs need its files.
-      if (this.jobs.isKnown && this.options.member.incarnation !== null) {
+      if (this.jobs.isLoaded && this.options.member.incarnation !== null) {
         const open = [...board.jobs.values()].filter(job => !hasJobEnded(job))
         const needed = open.flatMap(({ order }) =>
           order.files.map(({ hash }) => Buffer.from(hash).toString('hex')),

@@ -68,8 +68,8 @@ async function findDuplicate(
 }
 
 export async function cancelJob(context: JobNodeContext, id: number, reason: string): Promise<void> {
-  const step = ({ job, pasts }: JobHistory): JobHistory | null =>
-    hasJobEnded(job) ? null : { job: cancelled(job, reason, context.nowMs()), pasts }
+  const step = ({ job, histories }: JobHistory): JobHistory | null =>
+    hasJobEnded(job) ? null : { job: cancelled(job, reason, context.nowMs()), histories }
   if (!(await changeJob(context, context.store, id, step))) throw noJob(id)
 }
 
@@ -84,13 +84,13 @@ export function changeJob(
   return store.transact(async txn => {
     const [value, stored] = [await txn.get(jobKey), await txn.get(historiesKey)]
     if (value === null) return false
-    const pasts = stored === null ? [] : xdr.decode(storedHistoriesXdr, stored).pasts
-    const now = step({ job: xdr.decode(jobXdr, value), pasts })
+    const histories = stored === null ? [] : xdr.decode(storedHistoriesXdr, stored).pasts
+    const now = step({ job: xdr.decode(jobXdr, value), histories })
     if (now === null) return true
     // The job is always written, so that its revision also stands for the pasts.
     txn.put(jobKey, xdr.encode(jobXdr, now.job))
-    if (now.pasts !== pasts)
-      txn.put(historiesKey, xdr.encode(storedHistoriesXdr, { format: 1, pasts: now.pasts }))
+    if (now.histories !== histories)
+      txn.put(historiesKey, xdr.encode(storedHistoriesXdr, { format: 1, pasts: now.histories }))
     return true
   })
 }

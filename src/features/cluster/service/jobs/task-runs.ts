@@ -23,7 +23,7 @@ interface Run {
 /** Delay between attempts to reach the store, in ms. */
 const RETRY_MS = 500
 const POLL_MS = 20
-const NOT_STARTED: TaskEnd = { exitCode: -1, trouble: 'it was not started' }
+const NOT_STARTED: TaskEnd = { exitCode: -1, failure: 'it was not started' }
 
 export class TaskRuns {
   private readonly context: JobNodeContext
@@ -36,7 +36,7 @@ export class TaskRuns {
     this.context = context
     this.offering = offering
     this.fileSearch = new SerialTask(context.time, () => this.fetchMissingFiles())
-    this.fileSearch.in(FILE_SEARCH_MS)
+    this.fileSearch.schedule(FILE_SEARCH_MS)
   }
 
   /** True if the board shows a running task on this node. */
@@ -102,12 +102,12 @@ export class TaskRuns {
       .catch(
         (error: Error): TaskEnd => ({
           exitCode: -1,
-          trouble: truncateProblem(error.message),
-          setback: 'node',
+          failure: truncateProblem(error.message),
+          externalCause: 'node',
         }),
       )
     time.watcher?.mark(endedMark(cluster, run, end))
-    if (end.setback === 'node') this.offering.taskFailed(end.trouble)
+    if (end.externalCause === 'node') this.offering.taskFailed(end.failure)
     else if (end.exitCode >= 0) this.offering.taskRan()
     return end
   }
@@ -137,13 +137,13 @@ export class TaskRuns {
       if (job === undefined || hasJobEnded(job) || !lacksFiles(pasts)) continue
       if (this.isDraining || member.incarnation === null || !this.offering.isPublished) break
       const step = (history: JobHistory) =>
-        lacksFiles(history.pasts) ? withFiles(history, member.name) : null
+        lacksFiles(history.histories) ? withFiles(history, member.name) : null
       try {
         if ((await runner.fetch?.(job.order)) ?? true) await changeJob(this.context, store, id, step)
       } catch {
         // The next round tries again.
       }
     }
-    this.fileSearch.in(FILE_SEARCH_MS)
+    this.fileSearch.schedule(FILE_SEARCH_MS)
   }
 }

@@ -44,13 +44,13 @@ export class JobView {
     return this.jobs.board.offersOf(this.member.view?.members ?? [])
   }
 
-  get others(): ResourceOffer[] {
+  get peerOffers(): ResourceOffer[] {
     return [...this.offers].flatMap(([name, offer]) => (name === this.member.name ? [] : [offer]))
   }
 
   /** Waits until the store has been read once. */
-  async known(): Promise<void> {
-    for (let left = WAIT_MS_MAX; !this.jobs.isKnown; left -= POLL_MS) {
+  async waitUntilLoaded(): Promise<void> {
+    for (let left = WAIT_MS_MAX; !this.jobs.isLoaded; left -= POLL_MS) {
       if (left <= 0) throw this.noStore()
       await delay(this.time, POLL_MS)
     }
@@ -93,7 +93,7 @@ export class JobView {
 
   /** Lists the jobs after number `last`, as many as fit into one answer. */
   async all(last: number): Promise<JobSurvey> {
-    await this.known()
+    await this.waitUntilLoaded()
     // Later pages are at least as new as the first.
     const isCurrent = last > 0 || (await this.jobs.catchUp(null, CATCH_UP_MS))
     const { jobs, bytes, pasts } = this.jobs.board

@@ -17,13 +17,13 @@ export const attemptOf = (job: string, { name, task }: TaskAttempt): Attempt => 
 export function attemptMark(
   { job, attempt, isMap, task }: Attempt,
   text: string,
-  step: { readonly is?: AttemptStep; readonly after?: AttemptStep },
+  step: { readonly name?: AttemptStep; readonly after?: AttemptStep },
 ): Mark {
   return {
     kind: 'job',
     text: text.replace('TASK', `${isMap ? 'map' : 'reduce'} ${task}`),
     key: job,
-    ...(step.is && { name: `${job} ${attempt} ${step.is}` }),
+    ...(step.name && { name: `${job} ${attempt} ${step.name}` }),
     ...(step.after && { because: [`${job} ${attempt} ${step.after}`] }),
   }
 }

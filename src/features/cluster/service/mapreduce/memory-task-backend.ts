@@ -63,7 +63,7 @@ export class MemoryTaskBackend implements TaskBackend {
     draft.set(name, bytes)
   }
 
-  async map({ spec, file, start, end, skip, into, signal, onProgress }: MapWork): Promise<MapOutput> {
+  async map({ spec, file, start, end, skip, destination, signal, onProgress }: MapWork): Promise<MapOutput> {
     await this.work(signal, onProgress)
     const { path, input } = spec.files[file]!
     const sink = new MemorySink()
@@ -74,8 +74,8 @@ export class MemoryTaskBackend implements TaskBackend {
       { input: source, start, end, origin, reduces: spec.reduces, skip },
       sink,
     )
-    if (spec.reduces === 0) this.write(into, sink.all)
-    else this.files.set(into, sink.all)
+    if (spec.reduces === 0) this.write(destination, sink.all)
+    else this.files.set(destination, sink.all)
     return result
   }
 

@@ -17,7 +17,7 @@ export interface FilePart {
 
 interface ShuffleOptions {
   readonly host: SocketHost
-  readonly workplace: TaskBackend
+  readonly backend: TaskBackend
   readonly port?: number
 }
 
@@ -74,7 +74,7 @@ export class Shuffle {
       // Fetch the next chunk while this one is written.
       if (offset < total) next = ask(offset)
       if (bytes.length > 0)
-        await this.options.workplace.append(name, bytes).catch(cause => {
+        await this.options.backend.append(name, bytes).catch(cause => {
           throw new WorkerTrouble(cause)
         })
       onProgress(bytes.length)

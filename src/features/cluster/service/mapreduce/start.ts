@@ -33,10 +33,10 @@ export async function startMapReduce(
   const { member, store } = running
   const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
   const { own, lock } = await makeOwnFolder(disk, parent)
-  const workplace = new HostTaskBackend(own, config.tasks ?? undefined, context.signedCode)
+  const backend = new HostTaskBackend(own, config.tasks ?? undefined, context.signedCode)
   const closeBackend = async (): Promise<void> => {
     await lock?.release()
-    await workplace.close()
+    await backend.close()
   }
   try {
     const service = await MapReduceService.start({
@@ -45,11 +45,11 @@ export async function startMapReduce(
       store,
       cluster,
       name,
-      workplace,
+      backend,
       port: config.port,
       from: config.from,
     })
-    workplace.prepare()
+    backend.prepare()
     return {
       health: () => service.health(),
       async close() {

@@ -27,7 +27,7 @@ export interface MapWork extends Work {
   /** Whether to search for the line at which a program fails. */
   readonly isLast: boolean
   /** Destination: a file name on this worker, or an output path if there is no reduce step. */
-  readonly into: string
+  readonly destination: string
 }
 
 export interface MapOutput {

@@ -54,7 +54,7 @@ export interface TaskWorkerContext {
   readonly cluster: string
   /** Name of this worker, as others know it. */
   readonly name: string
-  readonly workplace: TaskBackend
+  readonly backend: TaskBackend
   readonly port?: number
 }
 
@@ -130,9 +130,9 @@ export class MapReduceWorker implements MapreduceV1Service {
     this.context = given
     this.shuffle = new Shuffle(given)
     this.sweeps = new SerialTask(given.host.runtime, () => this.sweep())
-    this.sweeps.in(ORPHAN_MS)
+    this.sweeps.schedule(ORPHAN_MS)
     this.checks = new SerialTask(given.host.runtime, () => this.checkScratch())
-    this.checks.in(CHECK_MS)
+    this.checks.schedule(CHECK_MS)
   }
 
   private get nowMs(): number {
@@ -148,7 +148,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   hello(): number {
-    return this.context.workplace.slots
+    return this.context.backend.slots
   }
 
   async run(order: RunRequest, context: RpcContext): Promise<AttemptReport> {
@@ -182,7 +182,7 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   private begin(job: Job, order: RunRequest): WorkerAttempt {
     const { runtime } = this.context.host
-    runtime.watcher?.mark(attemptMark(order, 'starts TASK', { is: 'started', after: 'placed' }))
+    runtime.watcher?.mark(attemptMark(order, 'starts TASK', { name: 'started', after: 'placed' }))
     const controller = new AbortController()
     const attempt: WorkerAttempt = {
       name: order.attempt,
@@ -210,7 +210,7 @@ export class MapReduceWorker implements MapreduceV1Service {
         }
         const text =
           attempt.report.state === AttemptState.SUCCEEDED ? 'ends TASK' : 'ends TASK without a result'
-        runtime.watcher?.mark(attemptMark(order, text, { is: 'ended', after: 'started' }))
+        runtime.watcher?.mark(attemptMark(order, text, { name: 'ended', after: 'started' }))
       }),
     }
     return attempt
@@ -221,13 +221,13 @@ export class MapReduceWorker implements MapreduceV1Service {
     const split = computeSplits(spec.files, spec.maps)[task]!
     const skip = skipped.filter(bad => !bad.isKey && bad.task === task).map(({ position }) => position)
     const isOutput = spec.reduces === 0
-    const result = await this.context.workplace.map({
+    const result = await this.context.backend.map({
       job: order.job,
       spec,
       ...split,
       skip,
       isLast: order.isLast,
-      into: isOutput
+      destination: isOutput
         ? `${draftPath(spec, order.job)}/${draftPart(task, order.attempt)}`
         : fileOf(order.job, order.attempt),
       ...workOf(attempt),
@@ -241,13 +241,13 @@ export class MapReduceWorker implements MapreduceV1Service {
 
   private async reduce({ spec }: Job, order: RunRequest, attempt: WorkerAttempt): Promise<AttemptReport> {
     const { job, task } = order
-    const { workplace } = this.context
+    const { backend } = this.context
     const inputs = `${fileOf(job, order.attempt)}from-`
     try {
       const runs = await this.gather(order, inputs, attempt)
       const skip = order.skipped.filter(bad => bad.isKey && bad.task === task).map(({ what: label }) => label)
       const into = `${draftPath(spec, job)}/${draftPart(task, order.attempt)}`
-      const { size } = await workplace.reduce({
+      const { size } = await backend.reduce({
         job,
         spec,
         runs,
@@ -258,7 +258,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       })
       return reportOf(AttemptState.SUCCEEDED, { size })
     } finally {
-      await workplace.remove(inputs)
+      await backend.remove(inputs)
     }
   }
 
@@ -300,7 +300,7 @@ export class MapReduceWorker implements MapreduceV1Service {
     const parts = mapAttempt.parts.filter(({ partition }) => partition === task)
     const last = parts.at(-1)
     // Reading the last byte fails if the file is gone or cut off. The map task then runs again.
-    if (last !== undefined) await this.context.workplace.read(name, last.offset + last.size - 1, 1)
+    if (last !== undefined) await this.context.backend.read(name, last.offset + last.size - 1, 1)
     return parts.map(({ offset, size }) => ({ name, offset, size }))
   }
 
@@ -320,7 +320,7 @@ export class MapReduceWorker implements MapreduceV1Service {
       return {
         exists: true,
         runs,
-        bytes: await this.context.workplace.read(fileOf(job, attempt), one.offset + skip, size),
+        bytes: await this.context.backend.read(fileOf(job, attempt), one.offset + skip, size),
       }
     }
     return { exists: true, runs, bytes: new Uint8Array(0) }
@@ -335,14 +335,14 @@ export class MapReduceWorker implements MapreduceV1Service {
     one.controller.abort()
     job.tries.delete(attempt)
     await one.ended
-    await this.context.workplace.remove(fileOf(name, one.name))
+    await this.context.backend.remove(fileOf(name, one.name))
   }
 
   private async drop(name: string, job: Job): Promise<void> {
     this.jobs.delete(name)
     for (const { controller } of job.tries.values()) controller.abort()
     await Promise.all([...job.tries.values()].map(({ ended }) => ended))
-    await Promise.all([this.context.workplace.release(name), this.context.workplace.remove(prefixOf(name))])
+    await Promise.all([this.context.backend.release(name), this.context.backend.remove(prefixOf(name))])
   }
 
   /** Returns a job; null if the store does not have it, or the secret does not match. */
@@ -378,14 +378,14 @@ export class MapReduceWorker implements MapreduceV1Service {
   }
 
   private async checkScratch(): Promise<void> {
-    const { workplace } = this.context
+    const { backend } = this.context
     try {
-      await workplace.append(CHECK_FILE, new Uint8Array(1)).finally(() => workplace.remove(CHECK_FILE))
+      await backend.append(CHECK_FILE, new Uint8Array(1)).finally(() => backend.remove(CHECK_FILE))
       this.scratchProblem = null
     } catch (error) {
       this.scratchProblem = (error as Error).message
     }
-    this.checks.in(CHECK_MS)
+    this.checks.schedule(CHECK_MS)
   }
 
   /** Stops tasks that no master polls, and removes the leftovers of finished jobs. */
@@ -397,7 +397,7 @@ export class MapReduceWorker implements MapreduceV1Service {
         if (report === null && this.nowMs - askedMs > ORPHAN_MS) controller.abort()
       if (!(await this.isStored(name, job.revision).catch(() => true))) await this.drop(name, job)
     }
-    this.sweeps.in(ORPHAN_MS)
+    this.sweeps.schedule(ORPHAN_MS)
   }
 
   async close(): Promise<void> {

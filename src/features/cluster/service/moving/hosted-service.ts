@@ -142,7 +142,7 @@ export class HostedService {
       return this.reconciling
     })
     this.watch = new HealthWatch(this.time, {
-      everyMs: CHECK_MS,
+      intervalMs: CHECK_MS,
       check: () => this.nodeHealth() ?? this.instance?.health() ?? null,
       onChange: problem =>
         problem === null
@@ -189,7 +189,7 @@ export class HostedService {
       // A refusal means that another node changed the state; the mirror will show the change.
       if (!this.isClosed)
         this.context.onEvent('warn', 'service.waits', `${this.context.name}: ${errorText(error)}`)
-      this.task.in(RETRY_MS)
+      this.task.schedule(RETRY_MS)
     }
   }
 
@@ -197,7 +197,7 @@ export class HostedService {
     if (this.candidateLease === null || this.candidateLease.signal.aborted) await this.registerCandidate()
     const { board, mirror, instance, context } = this
     // Wait if the local mirror does not show this node's last action yet.
-    if (this.isClosed || !mirror.isKnown || (instance !== null && board.revision < instance.number)) return
+    if (this.isClosed || !mirror.isSynced || (instance !== null && board.revision < instance.number)) return
     if (instance !== null && board.runningLease !== this.candidateLease!.grant.lease)
       return this.candidateLease!.lose()
     if (this.retryAt !== null) await this.retryLater(this.retryAt)
@@ -301,7 +301,7 @@ export class HostedService {
         // The current instance keeps running meanwhile.
         return this.refuse(errorText(error))
       }
-    } else if (leftMs > 0) return this.task.in(leftMs)
+    } else if (leftMs > 0) return this.task.schedule(leftMs)
     this.retryAt = null
     await this.reportHealth()
   }
@@ -318,7 +318,7 @@ export class HostedService {
 
   private backOff(): void {
     this.retryAt = after(this.time.clock.now(), milliseconds(FAILED_MS))
-    this.task.in(FAILED_MS)
+    this.task.schedule(FAILED_MS)
   }
 
   private async begin(): Promise<void> {

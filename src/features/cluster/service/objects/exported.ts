@@ -22,10 +22,10 @@ interface Claim {
 interface ExportedObject {
   readonly key: Key
   readonly handlers: ReadonlyMap<string, RpcHandler>
-  readonly onGone: () => void
+  readonly onReleased: () => void
   readonly holders: Map<string, Claim>
   /** Keeps the object alive at first without a holder, while its reference is in transit. */
-  readonly fresh: Claim
+  readonly initialClaim: Claim
 }
 
 const claim = (until: Instant): Claim => ({ until, isExtended: false })
@@ -64,9 +64,9 @@ export class ExportedObjects {
     this.objects.set(key.id, {
       key,
       handlers,
-      onGone: onReleased,
+      onReleased,
       holders: new Map(),
-      fresh: claim(freshUntil),
+      initialClaim: claim(freshUntil),
     })
     return key
   }
@@ -104,8 +104,8 @@ export class ExportedObjects {
    * @param since - claims that had expired by then stay expired
    */
   extendAfterStall(since: Instant, until: Instant): void {
-    for (const { holders, fresh } of this.objects.values())
-      for (const one of [fresh, ...holders.values()])
+    for (const { holders, initialClaim } of this.objects.values())
+      for (const one of [initialClaim, ...holders.values()])
         if (one.until > since && !one.isExtended) {
           one.until = until
           one.isExtended = true
@@ -121,15 +121,15 @@ export class ExportedObjects {
   }
 
   private removeIfUnheld(object: ExportedObject, now: Instant): void {
-    if (object.holders.size > 0 || object.fresh.until > now) return
+    if (object.holders.size > 0 || object.initialClaim.until > now) return
     this.objects.delete(object.key.id)
-    callGuarded(() => object.onGone())
+    callGuarded(() => object.onReleased())
   }
 
   close(): void {
     const all = [...this.objects.values()]
     this.objects.clear()
-    for (const { onGone } of all) callGuarded(onGone)
+    for (const { onReleased } of all) callGuarded(onReleased)
   }
 }
 

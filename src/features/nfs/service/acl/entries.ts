@@ -36,7 +36,7 @@ export const toWire = (acl: Acl): Acl =>
 
 /** @returns no entries if the file has no such list */
 export async function readAcl(fd: number, kind: AclKind): Promise<Acl> {
-  const text = await fileCalls.getAttribute(fd, `system.posix_acl_${kind}`).later().catch(unlessAbsent)
+  const text = await fileCalls.getAttribute(fd, `system.posix_acl_${kind}`).runAsync().catch(unlessAbsent)
   const bytes = Buffer.from(text ?? '', 'latin1').subarray(HEADER_BYTES)
   return Array.from({ length: bytes.length / ENTRY_BYTES }, (_, i) => ({
     tag: bytes.readUInt16LE(i * ENTRY_BYTES),
@@ -54,7 +54,7 @@ export async function writeAcl(user: Identity, fd: number, kind: AclKind, acl: A
     bytes.writeUInt32LE(id, HEADER_BYTES + i * ENTRY_BYTES + 4)
   }
   const value = acl.length === 0 ? '' : bytes.toString('latin1')
-  const written = fileCalls.setAttribute(fd, `system.posix_acl_${kind}`, value, user).later()
+  const written = fileCalls.setAttribute(fd, `system.posix_acl_${kind}`, value, user).runAsync()
   await (acl.length === 0 ? written.catch(unlessAbsent) : written)
 }
 

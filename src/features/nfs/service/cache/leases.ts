@@ -13,9 +13,9 @@ export interface CacheSession {
   endsAt: Instant
   readonly holds: Map<string, Handle>
   /** Leased files that other clients are waiting to change. */
-  readonly wanted: Set<string>
+  readonly contended: Set<string>
   /** The last recall sent to the client, repeated until the client returns those leases. */
-  reported: { readonly number: number; readonly keys: readonly string[] }
+  lastRecall: { readonly number: number; readonly keys: readonly string[] }
   /** Wakes the listening call. */
   wake: () => void
   /** Counts the client's calls that wait for recalls. A new one means that the previous one's connection is gone. */
@@ -43,9 +43,15 @@ export class CacheLeaseTable {
   /** @returns whether there was room */
   begin(id: string, endsAt: Instant): boolean {
     if (this.sessions.size >= SESSIONS_MAX) return false
-    const reported = { number: 0, keys: [] }
+    const lastRecall = { number: 0, keys: [] }
     const noListener = { wake: () => {}, listeners: 0 }
-    this.sessions.set(id, { endsAt, holds: new Map(), wanted: new Set(), reported, ...noListener })
+    this.sessions.set(id, {
+      endsAt,
+      holds: new Map(),
+      contended: new Set(),
+      lastRecall,
+      ...noListener,
+    })
     return true
   }
 
@@ -55,7 +61,8 @@ export class CacheLeaseTable {
 
   /** @param key - identifies the file; the same for all its handles */
   hold(session: CacheSession, key: string, handle: Handle): boolean {
-    if (this.changing.has(key) || session.wanted.has(key) || session.reported.keys.includes(key)) return false
+    if (this.changing.has(key) || session.contended.has(key) || session.lastRecall.keys.includes(key))
+      return false
     if (!session.holds.has(key) && session.holds.size >= HOLDS_MAX) return false
     session.holds.set(key, handle)
     let holders = this.holders.get(key)
@@ -73,25 +80,25 @@ export class CacheLeaseTable {
 
   /** Releases the leases of the last recall, once the client has dropped those files. */
   releaseRecalled(session: CacheSession): void {
-    const { keys, number } = session.reported
-    session.reported = { number, keys: [] }
+    const { keys, number } = session.lastRecall
+    session.lastRecall = { number, keys: [] }
     for (const key of keys) this.release(session, key)
   }
 
   /** Builds a recall: the leased files that other clients want to change, or the last recall again if that was lost. */
-  call(session: CacheSession, isNext: boolean): RecallReply {
+  buildRecall(session: CacheSession, isNext: boolean): RecallReply {
     if (isNext) {
-      const keys = [...session.wanted].slice(0, FILES)
-      session.reported = { number: session.reported.number + 1, keys }
-      for (const key of keys) session.wanted.delete(key)
+      const keys = [...session.contended].slice(0, FILES)
+      session.lastRecall = { number: session.lastRecall.number + 1, keys }
+      for (const key of keys) session.contended.delete(key)
     }
-    const { number, keys } = session.reported
+    const { number, keys } = session.lastRecall
     return { isKnown: true, number, files: keys.flatMap(key => session.holds.get(key) ?? []) }
   }
 
   private release(session: CacheSession, key: string): void {
     session.holds.delete(key)
-    session.wanted.delete(key)
+    session.contended.delete(key)
     const holders = this.holders.get(key)
     holders?.delete(session)
     if (holders?.size === 0) this.holders.delete(key)
@@ -111,7 +118,7 @@ export class CacheLeaseTable {
   }
 
   /** A change of these files begins: no lease on them is granted until {@link endChange}. */
-  change(keys: readonly string[]): void {
+  beginChange(keys: readonly string[]): void {
     for (const key of keys) this.changing.set(key, (this.changing.get(key) ?? 0) + 1)
   }
 
@@ -132,8 +139,8 @@ export class CacheLeaseTable {
     for (const key of keys)
       for (const session of this.holders.get(key) ?? []) {
         isFree = false
-        if (session.reported.keys.includes(key)) continue
-        session.wanted.add(key)
+        if (session.lastRecall.keys.includes(key)) continue
+        session.contended.add(key)
         session.wake()
       }
     return isFree

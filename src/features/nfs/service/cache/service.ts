@@ -116,16 +116,16 @@ export class CacheLeases implements CacheV1Service {
     const turn = ++session.listeners
     session.wake()
     for (const exported of this.markedAt.keys()) await this.mark(exported)
-    const isGivenBack = number === session.reported.number
+    const isGivenBack = number === session.lastRecall.number
     if (isGivenBack) {
       this.table.releaseRecalled(session)
-      if (session.wanted.size === 0) {
+      if (session.contended.size === 0) {
         context.stepAside()
         await this.waitForRecall(session)
       }
     }
     if (turn !== session.listeners) return { isKnown: true, number, files: [] }
-    return this.table.call(session, isGivenBack)
+    return this.table.buildRecall(session, isGivenBack)
   }
 
   /**
@@ -190,7 +190,7 @@ export class CacheLeases implements CacheV1Service {
     }
     const found = await Promise.all(files.map(({ data }) => this.keyOf(data, context)))
     const keys = found.filter(key => key !== null)
-    this.table.change(keys)
+    this.table.beginChange(keys)
     try {
       while (!this.isPastGrace || !this.table.isFree(keys)) {
         if (this.isClosed) throw RpcStatusError.accepted(SYSTEM_ERR)

@@ -48,7 +48,7 @@ const IS_SUPERUSER = process.getuid?.() === 0
 
 export interface CopyTreeOptions {
   /** An earlier copy, and when that was begun; null if there is none. */
-  readonly earlier: { readonly path: string; readonly beganMs: number } | null
+  readonly earlier: { readonly path: string; readonly startedMs: number } | null
   /** Returns whether to skip a name in the top directory. */
   readonly without: (name: string) => boolean
   /** Called before each entry. @throws to abort the copy */
@@ -58,7 +58,10 @@ export interface CopyTreeOptions {
 /** @param to - must not exist yet @throws any file system error; files already copied are kept */
 export async function copyTree(from: string, to: string, options: CopyTreeOptions): Promise<void> {
   const { earlier, without, check } = options
-  const copier = new Copier(earlier === null ? null : BigInt(Math.floor(earlier.beganMs)) * 1_000_000n, check)
+  const copier = new Copier(
+    earlier === null ? null : BigInt(Math.floor(earlier.startedMs)) * 1_000_000n,
+    check,
+  )
   const before = earlier === null ? null : Buffer.from(earlier.path)
   await withFile(openSync(from, O_PATH), fd => copier.directory(fd, Buffer.from(to), before, without))
 }
@@ -90,7 +93,7 @@ class Copier {
       const below = (directory: Buffer): Buffer =>
         Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')])
       // A file that was removed just now is left out.
-      const fd = await fileCalls.open(OWN_IDENTITY, from, name, PATH_FLAGS).later().catch(nullIf('ENOENT'))
+      const fd = await fileCalls.open(OWN_IDENTITY, from, name, PATH_FLAGS).runAsync().catch(nullIf('ENOENT'))
       if (fd !== null) await withFile(fd, () => this.entry(fd, below(to), before && below(before)))
     }
     await copyAttributes(from, to, stats)
@@ -100,7 +103,7 @@ class Copier {
     const stats = statsOf(from)
     if (stats.isDirectory()) return this.directory(from, to, earlier, () => false)
     if (stats.isSymbolicLink()) {
-      await symlink(Buffer.from(await fileCalls.readlink(from).later(), 'latin1'), to)
+      await symlink(Buffer.from(await fileCalls.readlink(from).runAsync(), 'latin1'), to)
       await copyAttributes(from, to, stats)
     } else if (stats.isFile() && !(await this.linkIfUnchanged(stats, to, earlier)))
       await this.file(from, to, stats)
@@ -155,18 +158,18 @@ function copyAttributes(from: number, to: Buffer, stats: BigIntStats): Promise<v
     if (IS_SUPERUSER)
       await fileCalls
         .chown(OWN_IDENTITY, fd, Number(stats.uid), Number(stats.gid))
-        .later()
+        .runAsync()
         .catch(nullIf('EINVAL'))
     if (!stats.isSymbolicLink()) {
       // Copy the ACL too. Without it, the mode would grant the whole group the rights that the ACL grants to one user.
-      const list = await fileCalls.getAttribute(from, ACL).later().catch(noList)
+      const list = await fileCalls.getAttribute(from, ACL).runAsync().catch(noList)
       await fileCalls
         .setAttribute(fd, ACL, list ?? '')
-        .later()
+        .runAsync()
         .catch(noList)
-      await fileCalls.chmod(OWN_IDENTITY, fd, Number(stats.mode) & 0o7777).later()
+      await fileCalls.chmod(OWN_IDENTITY, fd, Number(stats.mode) & 0o7777).runAsync()
     }
-    await fileCalls.setTimes(OWN_IDENTITY, fd, timeOf(stats.atimeNs), timeOf(stats.mtimeNs)).later()
+    await fileCalls.setTimes(OWN_IDENTITY, fd, timeOf(stats.atimeNs), timeOf(stats.mtimeNs)).runAsync()
     await syncPathDescriptor(fd)
   })
 }

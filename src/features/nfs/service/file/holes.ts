@@ -29,7 +29,7 @@ export function* dataExtents(bytes: Uint8Array, step: number): Generator<DataExt
  */
 export async function dataAfter(file: FileHandle, offset: number): Promise<number> {
   try {
-    return await fileCalls.seekData(file.fd, offset).later()
+    return await fileCalls.seekData(file.fd, offset).runAsync()
   } catch (error) {
     return hasCode(error, 'ENXIO') ? Math.max(offset, (await file.stat()).size) : offset
   }

@@ -25,7 +25,7 @@ export function changingProcedures(
     const action = async (directory: CallTarget): Promise<{ dirWcc: nfs.WccData }> => {
       directory.requireValidName(name, onDots, true)
       directory.begin()
-      await fileCalls.unlink(directory.caller, directory.fd, name, isDir).later()
+      await fileCalls.unlink(directory.caller, directory.fd, name, isDir).runAsync()
       await afterChange(syncPathDescriptor(directory.fd))
       return { dirWcc: directory.wcc }
     }
@@ -85,7 +85,7 @@ async function move(source: CallTarget, from: string, target: CallTarget, to: st
   target.requireValidName(to, Nfsstat3.NFS3ERR_INVAL, true)
   source.begin()
   if (!isSameDirectory) target.begin()
-  await fileCalls.rename(source.caller, source.fd, from, target.fd, to).later()
+  await fileCalls.rename(source.caller, source.fd, from, target.fd, to).runAsync()
   // Look up the new name so that the tree remembers it, which saves a search. Another call may have removed it already.
   const moved = await target.lookUp(to, OWN_IDENTITY).catch(() => null)
   moved?.release()

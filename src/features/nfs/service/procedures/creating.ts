@@ -51,7 +51,7 @@ export function creatingProcedures(
     call: (dir: CallTarget) => FileCall,
   ) =>
     make(where, context, async directory => {
-      await call(directory).later()
+      await call(directory).runAsync()
       const created = await afterChange(directory.lookUp(where.name))
       return complete(directory, where.name, created, { ...wanted, size: NOTHING_SET.size })
     })
@@ -104,7 +104,7 @@ async function create(
 ): Promise<CreatedObject> {
   const wanted = how.mode === Createmode3.EXCLUSIVE ? verifierTimes(how.verf) : how.objAttributes
   const open = fileCalls.open(directory.caller, directory.fd, name, NEW_FILE, modeOf(wanted, 0o600))
-  const fd = await open.later().catch(nullIf('EEXIST'))
+  const fd = await open.runAsync().catch(nullIf('EEXIST'))
   if (fd !== null) {
     const created = directory.child(directory.exported.tree.adopt(directory.file, name, fd))
     return complete(directory, name, created, wanted)
@@ -129,7 +129,7 @@ async function create(
 async function link(source: CallTarget, directory: CallTarget, name: string): Promise<CreatedObject> {
   if (source.exported !== directory.exported) throw new NfsFailure(Nfsstat3.NFS3ERR_XDEV)
   source.requireChangeable()
-  await fileCalls.link(source.caller, source.fd, directory.fd, name).later()
+  await fileCalls.link(source.caller, source.fd, directory.fd, name).runAsync()
   return (await afterChange(directory.lookUp(name))).runAndRelease(describe)
 }
 
@@ -164,7 +164,7 @@ function complete(
       return describe(created)
     } catch (error) {
       const remove = fileCalls.unlink(caller, directory.fd, name, file.stats.isDirectory())
-      await remove.later().catch(() => {})
+      await remove.runAsync().catch(() => {})
       throw error
     }
   })
@@ -183,11 +183,11 @@ async function undoUmask(
   const missing = wanted & 0o777 & ~mode
   if (missing === 0) return
   const list = fileCalls.getAttribute(directory.fd, DEFAULT_ACL)
-  if ((await list.later().catch(nullIf('ENODATA', 'ENOTSUP', 'EACCES'))) !== null) return
+  if ((await list.runAsync().catch(nullIf('ENODATA', 'ENOTSUP', 'EACCES'))) !== null) return
   // A directory inherits the set-group-ID bit, which chmod(2) clears for callers outside its group.
   const needsGroup = caller !== OWN_IDENTITY && (mode & SETGID) !== 0 && file.stats.isDirectory()
   const user = needsGroup ? Uint32Array.of(...caller, Number(file.stats.gid)) : caller
-  await fileCalls.chmod(user, fd, mode | missing).later()
+  await fileCalls.chmod(user, fd, mode | missing).runAsync()
 }
 
 /** The verifier of an exclusive CREATE is kept in the times of the file (RFC 1813 §3.3.8), so it outlives a restart. */

@@ -46,7 +46,7 @@ export function transferBytesOf(context: RpcContext): number {
 /** Returns a symbolic link's target. @throws NfsFailure NFS3ERR_INVAL for any other file */
 export function readLinkTarget({ file, fd }: CallTarget): Promise<string> {
   if (!file.stats.isSymbolicLink()) throw new NfsFailure(Nfsstat3.NFS3ERR_INVAL)
-  return fileCalls.readlink(fd).later()
+  return fileCalls.readlink(fd).runAsync()
 }
 
 type Procedure = 'getattr' | 'lookup' | 'access' | 'readlink' | 'fsstat' | 'fsinfo' | 'pathconf'

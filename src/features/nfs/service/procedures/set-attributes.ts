@@ -22,18 +22,18 @@ export async function setAttributes(target: CallTarget, wanted: Sattr3): Promise
   let modified = 'mtime' in mtime ? timeOf(mtime.mtime) : serverTime(mtime.setIt)
   if (size.setIt) {
     await withFile(target.openContent(WRITE_FLAGS), writer =>
-      fileCalls.truncate(caller, writer, size.size).later(),
+      fileCalls.truncate(caller, writer, size.size).runAsync(),
     )
     // Setting the size has already updated the time. Setting the time alone again would require owning the file.
     if (modified === TIME_NOW && accessed === TIME_UNCHANGED) modified = TIME_UNCHANGED
   }
   if (uid.setIt || gid.setIt)
-    await fileCalls.chown(caller, fd, uid.setIt ? uid.uid : -1, gid.setIt ? gid.gid : -1).later()
+    await fileCalls.chown(caller, fd, uid.setIt ? uid.uid : -1, gid.setIt ? gid.gid : -1).runAsync()
   // Symbolic links have no mode on Linux.
   if (mode.setIt && !file.stats.isSymbolicLink())
-    await fileCalls.chmod(caller, fd, mode.mode & 0o7777).later()
+    await fileCalls.chmod(caller, fd, mode.mode & 0o7777).runAsync()
   if (accessed !== TIME_UNCHANGED || modified !== TIME_UNCHANGED)
-    await fileCalls.setTimes(caller, fd, accessed, modified).later()
+    await fileCalls.setTimes(caller, fd, accessed, modified).runAsync()
 }
 
 const serverTime = (how: TimeHow): FileTime => (how === TimeHow.DONT_CHANGE ? TIME_UNCHANGED : TIME_NOW)

@@ -15,15 +15,15 @@ import { transferBytesOf } from './queries.ts'
 
 export class NfsTransfer {
   /** The read-ahead cache. Clear it periodically, and on close. */
-  readonly ahead: ReadAhead
+  readonly readAhead: ReadAhead
   private readonly site: NfsSite
   private verifier: Uint8Array
 
   constructor(site: NfsSite) {
     this.site = site
-    this.ahead = new ReadAhead(site.runtime)
+    this.readAhead = new ReadAhead(site.runtime)
     this.verifier = this.newVerifier()
-    site.onChange = id => this.ahead.forget(id)
+    site.onChange = id => this.readAhead.forget(id)
   }
 
   read({ file, offset, count }: nfs.READ3args, context: RpcContext): Promise<nfs.READ3res> {
@@ -31,7 +31,7 @@ export class NfsTransfer {
       file,
       context,
       async target => {
-        const { mp, length } = await this.ahead.read(
+        const { mp, length } = await this.readAhead.read(
           target,
           offset,
           Math.min(count, transferBytesOf(context)),

@@ -12,10 +12,10 @@ const PAUSE_MS = 100
 
 interface LeaderQuery {
   /** The leader's own address. */
-  readonly named: NodeService
+  readonly leader: NodeService
   /** The addresses that the user gave, and the one of them that is asked first. */
-  readonly given: readonly NodeService[]
-  readonly home: NodeService
+  readonly endpoints: readonly NodeService[]
+  readonly preferred: NodeService
   /** A follower names a dead leader too, until its election timeout. */
   readonly limitMs: number
   readonly signal: AbortSignal
@@ -27,7 +27,7 @@ interface LeaderQuery {
  * @throws StackError `ERR_HOST_UNREACHABLE`
  */
 export async function leaderCaller(search: LeaderQuery): Promise<NodeService | null> {
-  const { named, given, home } = search
+  const { leader: named, endpoints, preferred } = search
   const done = new AbortController()
   const signal = AbortSignal.any([search.signal, done.signal])
   let leader = 'its leader'
@@ -37,7 +37,7 @@ export async function leaderCaller(search: LeaderQuery): Promise<NodeService | n
       try {
         const { stage, members } = await search.members(endpoint, signal)
         if (endpoint === named || stage === MemberStage.LEADING) return endpoint
-        if (endpoint !== home) continue
+        if (endpoint !== preferred) continue
         const member = members.find(({ leads, address }) => leads && address === named.address)
         if (member === undefined) return null
         leader = `its leader ${member.name}`
@@ -48,10 +48,11 @@ export async function leaderCaller(search: LeaderQuery): Promise<NodeService | n
         cause = error
       }
   }
-  const isOther = ({ address, port }: NodeService): boolean => address !== home.address || port !== home.port
+  const isOther = ({ address, port }: NodeService): boolean =>
+    address !== preferred.address || port !== preferred.port
   const timeOut = async (): Promise<never> => {
     await delay(search.limitMs, undefined, { signal })
-    const follower = `${home.address} port ${home.port} is a follower of the ${named.name}`
+    const follower = `${preferred.address} port ${preferred.port} is a follower of the ${named.name}`
     const message = `${follower}, and this machine does not reach ${leader} at ${named.address} port ${named.port}`
     throw new StackError('ERR_HOST_UNREACHABLE', message, {
       cause,
@@ -59,7 +60,7 @@ export async function leaderCaller(search: LeaderQuery): Promise<NodeService | n
     })
   }
   try {
-    return await Promise.race([...[named, home, ...given.filter(isOther)].map(poll), timeOut()])
+    return await Promise.race([...[named, preferred, ...endpoints.filter(isOther)].map(poll), timeOut()])
   } catch (error) {
     search.signal.throwIfAborted()
     throw error

@@ -205,9 +205,9 @@ export class NodeStoreCaller implements RpcCaller {
     return parseAddress(address) !== null && this.pinned.lacks({ address, port })
   }
 
-  private routeTo(named: NodeService): Promise<NodeService | null> {
+  private routeTo(leader: NodeService): Promise<NodeService | null> {
     return leaderCaller({
-      ...{ named, given: this.endpoints, home: this.seed, signal: this.signal },
+      ...{ leader, endpoints: this.endpoints, preferred: this.seed, signal: this.signal },
       limitMs: Math.max(LEADERLESS_MS, 2 * this.callMs),
       members: (endpoint, signal) => this.group.apiOf(this.at(endpoint, signal)).members(),
     })

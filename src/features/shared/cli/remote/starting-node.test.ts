@@ -25,7 +25,7 @@ it('an old node is asked once, unless it is about to join', async () => {
   const { poll, looks } = appearing()
   await expect(retryDuringStartup({ uptimeSeconds: 60, signal }, poll)).rejects.toBe(missing)
   expect(looks()).toBe(1)
-  expect(await retryDuringStartup({ uptimeSeconds: 60, signal, leastMs: 10_000 }, poll)).toBe('there')
+  expect(await retryDuringStartup({ uptimeSeconds: 60, signal, minMs: 10_000 }, poll)).toBe('there')
 })
 
 it('other errors are told at once, and so is what is missing when the user gives up', async () => {

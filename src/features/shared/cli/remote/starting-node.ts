@@ -14,12 +14,12 @@ export interface StartupWait {
   readonly uptimeSeconds: number
   readonly signal: AbortSignal
   /** Minimum time to keep retrying, in ms, regardless of the node's uptime. */
-  readonly leastMs?: number
+  readonly minMs?: number
 }
 
 /** Retries `poll` while its target is missing but may appear soon. @throws any error from `poll` */
 export async function retryDuringStartup<T>(
-  { uptimeSeconds, signal, leastMs: minMs = 0 }: StartupWait,
+  { uptimeSeconds, signal, minMs: minMs = 0 }: StartupWait,
   poll: () => Promise<T>,
 ): Promise<T> {
   const end = performance.now() + Math.max(STARTUP_MS - uptimeSeconds * 1_000, minMs)

@@ -33,7 +33,7 @@ const BEHIND_MAX = 1_000
 
 /** @returns the index of the leader */
 export async function memberLeader(host: SocketHost, addresses: readonly string[]): Promise<number> {
-  const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
+  const group = await Group.connect(host, { address: addresses[0]!, port: STORE_PORT })
   const { members } = await group.members()
   group.close()
   return addresses.indexOf(members.find(({ leads }) => leads)?.address ?? '')
@@ -42,10 +42,10 @@ export async function memberLeader(host: SocketHost, addresses: readonly string[
 /** Makes the first member the leader. */
 export async function makeFirstLeader(host: SocketHost, addresses: readonly string[]): Promise<void> {
   await bootstrapMembers(host, addresses)
-  const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
+  const group = await Group.connect(host, { address: addresses[0]!, port: STORE_PORT })
   const { members } = await group.members()
   const first = members.find(({ address }) => address === addresses[0])!
-  if (!first.leads) await group.lead(first.name)
+  if (!first.leads) await group.transferLeadership(first.name)
   group.close()
 }
 
@@ -77,7 +77,7 @@ export async function hasAll(
   addresses: readonly string[],
   member: number,
 ): Promise<boolean> {
-  const group = await Group.at(host, { address: addresses[0]!, port: STORE_PORT })
+  const group = await Group.connect(host, { address: addresses[0]!, port: STORE_PORT })
   const { members } = await group.members()
   group.close()
   const found = members.find(({ address }) => address === addresses[member])

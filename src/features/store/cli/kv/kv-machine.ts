@@ -18,12 +18,12 @@ import { storeCallerOf } from '../../../shared/cli/remote/node-store.ts'
 const DISK = new HostDisk(null)
 
 function transferOf(invocation: GroupInvocation): BackupTransfer {
-  const { args, out, signal, machine, called } = invocation
+  const { args, out, signal, machine, target } = invocation
   return {
     machine: machine!,
     disk: DISK,
     path: args.required('FOLDER'),
-    link: storeCallerOf(invocation, signal, undefined, called).linkWith(rpc => new MachineV1Client(rpc)),
+    link: storeCallerOf(invocation, signal, undefined, target).linkWith(rpc => new MachineV1Client(rpc)),
     newId: () => randomBytes(8).readBigInt64BE(),
     signal,
     log: text => out.note(text),

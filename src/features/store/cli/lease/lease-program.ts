@@ -58,7 +58,7 @@ export async function runLeased({ args, out, signal }: Invocation, leases: HeldL
         stop: named.signal,
         kill: running.signal,
         interrupt: missed.signal,
-        onBegan: onStarted,
+        onStarted,
         remainingMs: () => Math.min(running.remainingMs, named.signal.aborted ? ttlMs : named.remainingMs),
       },
     )

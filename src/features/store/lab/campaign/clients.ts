@@ -88,7 +88,7 @@ export class Clients {
     const [first, ...others] = store.endpoints as [MemberAddress, ...MemberAddress[]]
     while (this.unbootstrapped.has(store))
       try {
-        const group = await Group.at(node, first)
+        const group = await Group.connect(node, first)
         await group.bootstrap().catch(ignoreAlreadyBootstrapped)
         for (const other of others) await group.add(other)
         group.close()

@@ -104,7 +104,7 @@ export async function runCampaign(
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {
       world,
-      say: log,
+      log,
       watch,
       isSilent: true,
       rules: faultCheckRules(topology.expect),

@@ -56,7 +56,7 @@ export class ChangeBatch {
    * Builds the reply. Call only if `isReady`. etcd starts a watch before it notes the watch's options, so an event
    * from that moment lacks its previous value. `read` supplies it.
    */
-  async answer(read: ReadAtRevision): Promise<ChangesTold> {
+  async toReply(read: ReadAtRevision): Promise<ChangesTold> {
     const complete = this.revisions.slice(0, this.isPartial ? -1 : undefined)
     const revisions: ChangesOfRevision[] = []
     let bytes = 0

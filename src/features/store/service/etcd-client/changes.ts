@@ -83,7 +83,7 @@ export class EtcdChanges {
         const client = await this.link.client()
         const found = await this.query(client, range, lateAt, signal)
         if (!(found instanceof ChangeBatch)) return found
-        return await found.answer((key, revision) => this.readAtRevision(client, key, revision))
+        return await found.toReply((key, revision) => this.readAtRevision(client, key, revision))
       } catch (error) {
         if (error instanceof GrpcError && !isRetryable(error)) throw etcdRefusal(error)
         if (!(error instanceof GrpcError || error instanceof StackError) || this.link.isClosed) throw error

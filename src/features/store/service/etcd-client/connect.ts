@@ -136,11 +136,12 @@ export class EtcdApi implements StoreApi {
 
   async compact(revision: bigint): Promise<string> {
     const compact = async (): Promise<void> => {
-      const reply = await this.link.ask(kvMethods.compact, () => make(compactionRequest, { revision }))
+      const reply = await this.link.request(kvMethods.compact, () => make(compactionRequest, { revision }))
       if (reply.isDone) return
       const refusal = etcdRefusal(reply.error)
       // A repeated compaction is refused if the first was done.
-      if (!(reply.isUnsure && refusal instanceof StoreRefusal && refusal.reason === COMPACTED)) throw refusal
+      if (!(reply.mayHaveRun && refusal instanceof StoreRefusal && refusal.reason === COMPACTED))
+        throw refusal
     }
     return (await this.refusalOr(compact)) ?? ''
   }
@@ -173,7 +174,7 @@ export class EtcdApi implements StoreApi {
 
   async savepoints(known: UndoCounts): Promise<SavepointsSeen> {
     const xdr = new XdrBytes()
-    const reply = await this.link.ask(savepointsMethod, () => ({ xdr: xdr.encode(undoCountsXdr, known) }))
+    const reply = await this.link.request(savepointsMethod, () => ({ xdr: xdr.encode(undoCountsXdr, known) }))
     if (reply.isDone) return xdr.decode(savepointsSeenXdr, reply.answer.xdr)
     if (reply.error.status !== 'UNIMPLEMENTED') throw etcdRefusal(reply.error)
     // Only a store of Putnext has savepoints. Revision 0 stands for the present.

@@ -15,9 +15,9 @@ export class EtcdHealth {
         () => null,
         (error: Error) => `etcd does not answer a read: ${error.message}`,
       )
-      this.reader.in(PAUSE_MS)
+      this.reader.schedule(PAUSE_MS)
     })
-    this.reader.in(PAUSE_MS)
+    this.reader.schedule(PAUSE_MS)
   }
 
   end(): void {

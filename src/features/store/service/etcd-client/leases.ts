@@ -75,11 +75,11 @@ export class EtcdLeases {
 
   /** @throws StoreRefusal `lease-missing` */
   async revoke(id: bigint): Promise<void> {
-    const reply = await this.link.ask(leaseMethods.revoke, () => make(leaseRevokeRequest, { id }))
+    const reply = await this.link.request(leaseMethods.revoke, () => make(leaseRevokeRequest, { id }))
     if (reply.isDone) return
     const refusal = etcdRefusal(reply.error)
     const isMissing = refusal instanceof StoreRefusal && refusal.reason === 'lease-missing'
-    if (!(isMissing && reply.isUnsure)) throw refusal
+    if (!(isMissing && reply.mayHaveRun)) throw refusal
   }
 
   async count(): Promise<number> {

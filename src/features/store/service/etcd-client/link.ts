@@ -38,7 +38,7 @@ const POLL_MS = 2_000
 export type EtcdReply<A> =
   | { readonly isDone: true; readonly answer: A }
   /** @property isUnsure - an earlier attempt may have had its effect */
-  | { readonly isDone: false; readonly error: GrpcError; readonly isUnsure: boolean }
+  | { readonly isDone: false; readonly error: GrpcError; readonly mayHaveRun: boolean }
 
 export class EtcdLink {
   readonly host: SocketHost
@@ -63,7 +63,7 @@ export class EtcdLink {
 
   /** Retries a call until it is answered. @throws StackError if it was refused and had no effect; RpcError `unknown` */
   async call<Q, A extends object>(method: GrpcMethod<Q, A>, request: Partial<Q>): Promise<A> {
-    const reply = await this.ask(method, () => request)
+    const reply = await this.request(method, () => request)
     if (reply.isDone) return reply.answer
     throw etcdRefusal(reply.error)
   }
@@ -73,17 +73,17 @@ export class EtcdLink {
    * @param requestFor - builds the request; `isUnsure` is true if an earlier attempt may have taken effect
    * @throws RpcError if no member answered in time; `unknown` if a member may have executed the request
    */
-  async ask<Q, A extends object>(
+  async request<Q, A extends object>(
     method: GrpcMethod<Q, A>,
     requestFor: (isUnsure: boolean) => Partial<Q>,
   ): Promise<EtcdReply<A>> {
     const { runtime } = this.host
     const { clock } = runtime
     const deadline = after(clock.now(), this.timeout)
-    let isUnsure = false
+    let mayHaveRun = false
     for (let timeoutMs = TIMEOUT_MS; ;) {
       let client: GrpcClient | null = null
-      const request = requestFor(isUnsure)
+      const request = requestFor(mayHaveRun)
       const leftMs = Math.max(1, (deadline - clock.now()) / 1_000)
       try {
         client = await this.client()
@@ -92,14 +92,14 @@ export class EtcdLink {
           answer: await this.once(client, method, request, Math.min(timeoutMs, leftMs)),
         }
       } catch (error) {
-        if (error instanceof GrpcError && !isRetryable(error)) return { isDone: false, error, isUnsure }
-        if (error instanceof StoreRefusal) throw isUnsure ? this.noReplyError(true, error) : error
+        if (error instanceof GrpcError && !isRetryable(error)) return { isDone: false, error, mayHaveRun }
+        if (error instanceof StoreRefusal) throw mayHaveRun ? this.noReplyError(true, error) : error
         if (!(error instanceof GrpcError || error instanceof StackError)) throw error
-        isUnsure ||= client !== null
+        mayHaveRun ||= client !== null
         if (error instanceof GrpcError && error.status === 'DEADLINE_EXCEEDED') timeoutMs *= 2
         if (this.isClosed || runtime.gone !== null || clock.now() >= deadline)
-          throw this.noReplyError(isUnsure, error)
-        if (client !== null) this.leave(client)
+          throw this.noReplyError(mayHaveRun, error)
+        if (client !== null) this.failOver(client)
         await delay(this.host.runtime, RETRY_MS)
       }
     }
@@ -204,7 +204,7 @@ export class EtcdLink {
         const id = await this.clusterAt(connection)
         if (this.clusters.current === null && id !== null) this.clusters.use(id)
         if (id === this.clusters.current && !this.isClosed) {
-          connection.onEnd = () => this.leave(connection)
+          connection.onEnd = () => this.failOver(connection)
           return (this.connected = connection)
         }
         if (this.clusters.isSucceededBy(await this.predecessorsAt(connection))) successor = id
@@ -268,7 +268,7 @@ export class EtcdLink {
   }
 
   /** Switches to the next member, unless another caller already has. */
-  leave(client: GrpcClient): void {
+  failOver(client: GrpcClient): void {
     if (this.connected !== client) return
     this.connected = this.current = null
     this.at++

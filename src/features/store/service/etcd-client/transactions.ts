@@ -93,11 +93,11 @@ export class Transactions {
       stopIfAborted(change)
       return guardChange(change, request, isUnsure || isCopy, entry)
     }
-    const reply = await this.link.ask(kvMethods.txn, requestFor)
+    const reply = await this.link.request(kvMethods.txn, requestFor)
     if (!reply.isDone)
       throw await this.refusalError(
         reply.error,
-        request !== null && (reply.isUnsure || mayFollowChange(reply.error)),
+        request !== null && (reply.mayHaveRun || mayFollowChange(reply.error)),
         request,
       )
     const found = readGuarded(change, request, reply.answer, entry)

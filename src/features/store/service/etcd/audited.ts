@@ -40,7 +40,7 @@ export function audited(served: MethodHandler, runtime: Runtime, callers: EtcdCa
       const run = async (entry: number): Promise<unknown> => {
         try {
           // A handler that waits, as for a lock, would never learn of a client that left during the write.
-          if (context.isGone) throw new GrpcError('CANCELLED', 'the client is gone')
+          if (context.isCancelled) throw new GrpcError('CANCELLED', 'the client is gone')
           const response = await served.answer(request, context)
           if (method === 'Txn' && (response as { succeeded?: boolean }).succeeded !== true)
             audit.failed(entry, 'compare')

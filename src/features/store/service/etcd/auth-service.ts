@@ -36,7 +36,7 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
     answers(method, async (request, call) => {
       try {
         await store.syncAuth()
-        return { ...(await action(request, store.people, call)), header: headerOf(store, 0n) }
+        return { ...(await action(request, store.auth, call)), header: headerOf(store, 0n) }
       } catch (error) {
         throw asEtcdError(error)
       }
@@ -65,9 +65,9 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
   return [
     withAuth(authMethods.authenticate, async ({ name, password }, auth, { address }) => {
       failIf(!auth.isEnforced, 'auth-disabled')
-      const user = await verifier.check({ name, password, address }, () => store.people.users.get(name))
+      const user = await verifier.check({ name, password, address }, () => store.auth.users.get(name))
       if (user === null) throw etcdError('auth-failed')
-      return { token: tokenFor(store.people, user, runtime.wallMs()) }
+      return { token: tokenFor(store.auth, user, runtime.wallMs()) }
     }),
     adminOnly(authMethods.status, (_, auth) => ({
       enabled: auth.isEnforced,

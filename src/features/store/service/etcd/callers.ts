@@ -30,16 +30,16 @@ export class EtcdCallers {
    */
   permitOf(call: CallHeaders, atMs = this.runtime.wallMs()): Permit {
     const { store } = this
-    const { people } = store
-    const caller = this.callerOf(people, call, atMs)
-    failIf(caller === null && people.isEnforced, 'user-empty')
+    const { auth } = store
+    const caller = this.callerOf(auth, call, atMs)
+    failIf(caller === null && auth.isEnforced, 'user-empty')
     const context = { hasTrust: this.hasTrust, isBarred: this.isRestricted(call) }
-    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], context)
+    return new Permit(auth, caller, lease => store.logged(lease)?.keys ?? [], context)
   }
 
   /** True while every caller may do everything, so that no call needs a permit. */
   get areUnchecked(): boolean {
-    return !this.store.people.isEnforced && !this.hasTrust
+    return !this.store.auth.isEnforced && !this.hasTrust
   }
 
   /** Whether a centre's keys are closed to the certificate of a call. */
@@ -52,21 +52,20 @@ export class EtcdCallers {
   /** Returns the current permit of a stream's caller. The stream outlives its token, but not a change of its user. */
   follow(call: CallHeaders): () => Permit {
     const startedMs = this.runtime.wallMs()
-    let last: { readonly people: AuthTable; readonly isBarred: boolean; readonly permit: Permit } | null =
-      null
+    let last: { readonly auth: AuthTable; readonly isBarred: boolean; readonly permit: Permit } | null = null
     return () => {
-      const { people } = this.store
+      const { auth } = this.store
       const isRestricted = this.isRestricted(call)
-      if (last?.people !== people || last.isBarred !== isRestricted)
-        last = { people, isBarred: isRestricted, permit: this.permitOf(call, startedMs) }
+      if (last?.auth !== auth || last.isBarred !== isRestricted)
+        last = { auth, isBarred: isRestricted, permit: this.permitOf(call, startedMs) }
       return last.permit
     }
   }
 
   /** The caller for an audit entry, with the evidence for its name. */
   requesterOf(call: CallHeaders): AuditAsker {
-    const token = this.tokenOf(this.store.people, call)
-    const name = token === '' ? null : userOfToken(this.store.people, token, this.runtime.wallMs())
+    const token = this.tokenOf(this.store.auth, call)
+    const name = token === '' ? null : userOfToken(this.store.auth, token, this.runtime.wallMs())
     return name === null
       ? networkRequester(call.peer, 'anonymous')
       : { by: `person:${name}`, proof: 'password' }

@@ -13,7 +13,7 @@ const POLL_MS = 1
 const TIMEOUT_MS = 1_000
 
 interface Waiter {
-  readonly isThere: () => boolean
+  readonly exists: () => boolean
   readonly until: Instant
   readonly settle: (exists: boolean) => void
 }
@@ -47,7 +47,7 @@ export class CatchUpWaiters {
     this.onApplied(this.check)
     const until = after(this.time.clock.now(), milliseconds(TIMEOUT_MS))
     return new Promise(settle => {
-      this.waiting.push({ isThere: exists, until, settle })
+      this.waiting.push({ exists, until, settle })
       this.arm()
     })
   }
@@ -60,7 +60,7 @@ export class CatchUpWaiters {
   private poll(): void {
     if (this.waiting.length === 0) return
     const now = this.time.clock.now()
-    this.waiting = this.waiting.filter(({ isThere: exists, until, settle }) => {
+    this.waiting = this.waiting.filter(({ exists, until, settle }) => {
       const isDone = holds(exists)
       if (isDone || now >= until) settle(isDone)
       return !isDone && now < until

@@ -86,7 +86,7 @@ function observe(
   let isWaiting = false
   const pollSoon = (): void => {
     // One read covers all earlier changes; a client that is behind gets only the latest state.
-    if (isWaiting || exchange.isBehind) return
+    if (isWaiting || exchange.needsDrain) return
     isWaiting = true
     last = last.then(() => {
       isWaiting = false
@@ -100,7 +100,7 @@ function observe(
     onEnd: () => fail(etcdError('leader-changed')),
   })
   exchange.onDrain = pollSoon
-  exchange.onGone = stop
+  exchange.onCancel = stop
   pollSoon()
 }
 

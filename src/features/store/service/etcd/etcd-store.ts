@@ -73,7 +73,7 @@ export interface EtcdStore {
   readonly applied: { readonly index: number; readonly term: number }
   /** The store's history; read-only. */
   readonly history: History
-  readonly people: AuthTable
+  readonly auth: AuthTable
   /** Whether {@link people} is recent enough to permit a call that the leader will serve. */
   readonly hasFreshAuth: boolean
   /** Resolves when {@link people} has all changes that were made before the call. */
@@ -94,7 +94,7 @@ export interface EtcdStore {
   readonly leases: readonly bigint[]
   savepoints(known: UndoCounts): SavepointsSeen
   /** The undo entries of all open savepoints. */
-  readonly undone: readonly Undo[]
+  readonly undoEntries: readonly Undo[]
   watch(watch: Watch): () => void
   changesFrom: Store['changesFrom']
   close(): void
@@ -160,7 +160,7 @@ export class SingleStore implements EtcdStore {
     return this.current().history
   }
 
-  get people(): AuthTable {
+  get auth(): AuthTable {
     return this.current().people
   }
 
@@ -171,7 +171,7 @@ export class SingleStore implements EtcdStore {
   async syncAuth(): Promise<void> {}
 
   changeAuth(command: AuthCommand): Promise<void> {
-    return this.current().changePeople(command)
+    return this.current().changeAuth(command)
   }
 
   async txn(txn: Txn): Promise<TxnDone> {
@@ -224,7 +224,7 @@ export class SingleStore implements EtcdStore {
     return this.current().savepoints(known)
   }
 
-  get undone(): readonly Undo[] {
+  get undoEntries(): readonly Undo[] {
     return this.current()
       .savepoints([], Number.POSITIVE_INFINITY)
       .savepoints.flatMap(({ undo }) => undo)

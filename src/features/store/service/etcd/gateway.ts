@@ -86,7 +86,7 @@ const JSON_TYPE = { 'content-type': 'application/json' }
 class JsonCall implements Exchange<unknown, unknown>, CallContext, ResponseSink {
   onRequest: (request: unknown) => void = () => {}
   onRequestsEnd: () => void = () => {}
-  onGone: () => void = () => {}
+  onCancel: () => void = () => {}
   onDrain: () => void = () => {}
   requestBytes = 0
   readonly peer: PeerIdentity | null
@@ -107,7 +107,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, ResponseSink 
     response.on('drain', () => this.onDrain())
     response.on('close', () => {
       // A unary handler may have set `onGone` to null.
-      if (!response.writableFinished) this.onGone?.()
+      if (!response.writableFinished) this.onCancel?.()
     })
   }
 
@@ -141,16 +141,16 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, ResponseSink 
     return [this.request.headers[`${METADATA_PREFIX}${name}`] ?? []].flat()[0] ?? ''
   }
 
-  get isBehind(): boolean {
+  get needsDrain(): boolean {
     return this.responses.isBusy || this.response.writableNeedDrain
   }
 
-  get isGone(): boolean {
+  get isCancelled(): boolean {
     return this.response.destroyed
   }
 
   get isClosed(): boolean {
-    return this.isEnded || this.isGone
+    return this.isEnded || this.isCancelled
   }
 
   send(message: object): void {

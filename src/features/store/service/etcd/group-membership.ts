@@ -73,7 +73,7 @@ export class GroupMembership implements EtcdMembership {
   }
 
   lead(id: bigint): Promise<void> {
-    return this.withGroup(group => group.lead(id))
+    return this.withGroup(group => group.transferLeadership(id))
   }
 
   private async withGroup<T>(action: (group: Group) => Promise<T>): Promise<T> {

@@ -186,7 +186,7 @@ export class GroupStore extends SingleStore {
 
   private async catchUpAuth(): Promise<void> {
     const revision = await this.link.forward(({ callLeader: ask }) =>
-      ask(api => api.people(this.people.revision)).then(seen => {
+      ask(api => api.people(this.auth.revision)).then(seen => {
         if (seen.refusal !== '') throw new StoreRefusal(seen.refusal)
         return seen.revision
       }),
@@ -199,7 +199,7 @@ export class GroupStore extends SingleStore {
 
   override changeAuth(command: AuthCommand): Promise<void> {
     return this.onLeader(
-      store => store.changePeople(command),
+      store => store.changeAuth(command),
       async () => {
         const refusal = await this.link.forward(async ({ client }) => client.api.changePeople!(command))
         if (refusal !== '') throw new StoreRefusal(refusal)

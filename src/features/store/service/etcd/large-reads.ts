@@ -45,7 +45,7 @@ export class LargeReads {
     const barrier = { compares: [], success: [], failure: [{ kind: OperationKind.TXN, txn } as const] }
     if (isSerializable) this.store.read(barrier)
     else await this.store.txn(barrier)
-    return this.pacer.run(readInSteps(this.store.history, txn), () => context.isGone)
+    return this.pacer.run(readInSteps(this.store.history, txn), () => context.isCancelled)
   }
 
   /**
@@ -71,7 +71,7 @@ export class LargeReads {
       const range = { ...FULL_RANGE, key: request.key, end: request.rangeEnd }
       const { values } = await this.pacer.run(
         rangeInSteps(history, range, revision - 1n),
-        () => context.isGone,
+        () => context.isCancelled,
       )
       return {
         revision,

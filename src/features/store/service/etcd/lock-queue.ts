@@ -163,6 +163,6 @@ function waitForDelete(store: EtcdStore, { key, modRevision }: KeyValue, signal:
 
 function cancelSignal(context: CallContext): AbortSignal {
   const controller = new AbortController()
-  context.onGone = () => controller.abort()
+  context.onCancel = () => controller.abort()
   return controller.signal
 }

@@ -53,7 +53,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
     }),
     answers(maintenanceMethods.hash, async (_, context) => ({
       header: headerOf(store),
-      hash: await pacer.run(hashHistory(store.history, store.revision), () => context.isGone),
+      hash: await pacer.run(hashHistory(store.history, store.revision), () => context.isCancelled),
     })),
     answers(maintenanceMethods.hashKv, async ({ revision: requestedRevision }, context) => {
       const { revision, compactedRevision, history } = store
@@ -63,7 +63,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
         header: headerOf(store),
         hash: await pacer.run(
           hashHistory(history, requestedRevision > 0n ? requestedRevision : revision),
-          () => context.isGone,
+          () => context.isCancelled,
         ),
         compactRevision: compactedRevision === 0n ? -1n : compactedRevision,
       }
@@ -103,7 +103,7 @@ async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pac
   const messages = snapshotMessages(await pacer.run(buildSnapshot(store), isClosed))
   const budget = new Budget()
   function* sendUntilBlocked(): Steps<void> {
-    while (!exchange.isBehind) {
+    while (!exchange.needsDrain) {
       const { done, value } = messages.next()
       if (done === true) return exchange.end(null)
       exchange.send(value)
@@ -112,9 +112,9 @@ async function sendSnapshot(store: EtcdStore, exchange: SnapshotCall, pacer: Pac
   }
   while (!exchange.isClosed) {
     await pacer.runLater(sendUntilBlocked(), isClosed)
-    if (exchange.isBehind && !exchange.isClosed)
+    if (exchange.needsDrain && !exchange.isClosed)
       await new Promise<void>(resolve => {
-        exchange.onDrain = exchange.onGone = resolve
+        exchange.onDrain = exchange.onCancel = resolve
       })
   }
 }

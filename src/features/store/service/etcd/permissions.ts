@@ -150,7 +150,7 @@ export function withPermissions(
 
 function fail(exchange: Exchange<unknown, unknown>, error: unknown): void {
   if (exchange.isClosed) return
-  exchange.onGone()
+  exchange.onCancel()
   exchange.end(asEtcdError(error))
 }
 

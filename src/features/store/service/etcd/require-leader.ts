@@ -66,7 +66,7 @@ export class RequireLeader {
       if (!stream.isClosed && this.missed < LEADER_WAIT_TIMEOUTS) continue
       this.streams.delete(stream)
       if (stream.isClosed) continue
-      stream.onGone()
+      stream.onCancel()
       stream.end(etcdError('no-leader'))
     }
     if (this.streams.size === 0) this.close()

@@ -76,7 +76,7 @@ export class EtcdServer {
     this.gate = options.gate ?? new CallerGate(host, { noun: 'the service etcd', place: 'services.etcd' })
     const every = intervalTimer(host)
     this.requireLeader = new RequireLeader(store, action => every(options.electionMs ?? ELECTION_MS, action))
-    const pacer = Pacer.of(host.runtime)
+    const pacer = Pacer.forNode(host.runtime)
     const served = createServices(host, store, options, every).map(one => this.requireLeader.guard(one))
     const maxBytes = maxRequestBytes + OVERHEAD_BYTES
     this.host = host
@@ -140,7 +140,7 @@ export class EtcdServer {
       return tcp.abort()
     }
     const { remote, local, stream } = tcp
-    const refusal = this.gate.refusalOf({ protocol: 'tcp', remote, local, stream })
+    const refusal = this.gate.check({ protocol: 'tcp', remote, local, stream })
     if (refusal !== null) this.refused.add(tcp, refusal)
     tcp.set({ noDelay: true, keepAlive: true })
     const giveUp = detectProtocol(tcp, version => {
@@ -200,7 +200,7 @@ function createServices(
   options: EtcdServerOptions,
   every: SetInterval,
 ): MethodHandler[] {
-  const pacer = Pacer.of(runtime)
+  const pacer = Pacer.forNode(runtime)
   const callers = new EtcdCallers(store, runtime)
   const { maxRequestBytes = REQUEST_BYTES_MAX, maxTxnOps: maxTxnOperations = TXN_OPERATIONS_MAX } = options
   const services = [

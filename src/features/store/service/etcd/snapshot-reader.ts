@@ -40,7 +40,7 @@ export class SnapshotReader {
   }
 
   /** Users and roles, if a store of ours wrote the file. @throws BoltFault */
-  people(): PeopleRecords | null {
+  auth(): PeopleRecords | null {
     for (const { key, value } of this.bolt.bucket(AUTH_BUCKET, true))
       try {
         if (Buffer.from(AUTH_KEY).equals(key)) return new XdrBytes().decode(peopleRecordsXdr, value)

@@ -16,12 +16,12 @@ const EMPTY = ['alarm', 'auth', 'authRoles', 'authUsers', 'cluster', 'members', 
 
 /** Builds a snapshot of the store as it is at the generator's first step. */
 export function* buildSnapshot(store: EtcdStore): Steps<BoltFile> {
-  const { history, compactedRevision, applied, people } = store
+  const { history, compactedRevision, applied, auth } = store
   const buckets = new Map<string, BoltBucket>(EMPTY.map(name => [name, []]))
   buckets.set('lease', leaseBucket(store))
   // etcd cannot check our password hashes, so users go into a bucket that only `kv load` reads.
-  if (people.revision > 0n) {
-    const value = Buffer.from(new XdrBytes().encode(peopleRecordsXdr, people.saved.records))
+  if (auth.revision > 0n) {
+    const value = Buffer.from(new XdrBytes().encode(peopleRecordsXdr, auth.saved.records))
     buckets.set(AUTH_BUCKET, [{ key: Buffer.from(AUTH_KEY), value }])
   }
   buckets.set('key', yield* storedRevisions(history, store.revision, rollbackChanges(store)))
@@ -37,7 +37,7 @@ export function* buildSnapshot(store: EtcdStore): Steps<BoltFile> {
 function rollbackChanges(store: EtcdStore): KeyValue[] {
   const modRevision = store.revision + 1n
   const removed = { value: new Uint8Array(0), createRevision: 0n, modRevision, changes: 0n, lease: 0n }
-  return store.undone.flatMap(({ key, before }) => {
+  return store.undoEntries.flatMap(({ key, before }) => {
     const now = store.history.get(key)
     // The lease of the earlier value may have ended meanwhile.
     if (before === null || (before.lease !== 0n && store.logged(before.lease) === null))

@@ -19,9 +19,9 @@ import { eventOf, headerOf } from './responses.ts'
 export interface WatchListener {
   readonly send: (answer: Partial<WatchResponse>) => void
   /** Whether the client has yet to read earlier responses. */
-  readonly isBehind: () => boolean
+  readonly needsDrain: () => boolean
   /** This watch needs a call of `catchUp`. */
-  readonly onLate: () => void
+  readonly onUnsynced: () => void
   readonly fragmentBytes: number
   /** The watch needs a compacted revision, and has ended. */
   readonly onCompacted: (revision: bigint) => void
@@ -91,7 +91,7 @@ export class WatchCursor {
       onEnd: () => this.listener.onEnd(etcdError('leader-changed')),
     })
     this.isSynced = this.next > this.store.revision
-    if (!this.isSynced) this.listener.onLate()
+    if (!this.isSynced) this.listener.onUnsynced()
   }
 
   end(): void {
@@ -116,7 +116,7 @@ export class WatchCursor {
 
   private onChanges(revision: bigint, changes: readonly KeyRevision[]): void {
     if (!this.isSynced || revision < this.next) return
-    if (this.listener.isBehind()) return this.fallBehind(revision)
+    if (this.listener.needsDrain()) return this.fallBehind(revision)
     this.next = revision + 1n
     const events = new Events(this.request, this.listener.fragmentBytes)
     for (const change of changes) events.add(change)
@@ -127,7 +127,7 @@ export class WatchCursor {
     if (!this.isSynced) return
     if (revision > this.next) this.next = revision
     this.isSynced = false
-    this.listener.onLate()
+    this.listener.onUnsynced()
   }
 
   /** Sends one answer from the history. */
@@ -138,7 +138,7 @@ export class WatchCursor {
       const { revision } = this.store
       this.send(events, revision)
       this.isSynced = this.next > revision
-      if (!this.isSynced) this.listener.onLate()
+      if (!this.isSynced) this.listener.onUnsynced()
       if (budget.spend(events.bytes)) yield
     } catch (error) {
       if (this.stop === null) return

@@ -67,7 +67,7 @@ class WatchCall {
     exchange.onRequest = request => this.request(request)
     // As in etcd, a client that has ended its requests still receives the events of its watches.
     exchange.onRequestsEnd = () => {}
-    exchange.onGone = () => this.stop()
+    exchange.onCancel = () => this.stop()
     exchange.onDrain = () => this.catchUpLater()
   }
 
@@ -82,7 +82,7 @@ class WatchCall {
 
   /** Answers progress requests, but only once every watch of this call has been sent all changes up to the revision. */
   private answerProgress(): void {
-    if (this.progressRequests === 0 || this.unsynced.size > 0 || this.exchange.isBehind) return
+    if (this.progressRequests === 0 || this.unsynced.size > 0 || this.exchange.needsDrain) return
     try {
       for (const watch of this.watches.values()) if (!watch.isCurrent) return
     } catch (error) {
@@ -103,8 +103,8 @@ class WatchCall {
         if (denial === null) this.exchange.send({ ...response, watchId })
         else this.end(denial)
       },
-      isBehind: () => this.exchange.isBehind,
-      onLate: () => {
+      needsDrain: () => this.exchange.needsDrain,
+      onUnsynced: () => {
         this.unsynced.add(watch)
         this.catchUpLater()
       },
@@ -179,7 +179,7 @@ class WatchCall {
    * watches.
    */
   private catchUpLater(): void {
-    if (this.isCatchingUp || this.exchange.isBehind || this.unsynced.size + this.progressRequests === 0)
+    if (this.isCatchingUp || this.exchange.needsDrain || this.unsynced.size + this.progressRequests === 0)
       return
     this.isCatchingUp = true
     this.limits.pacer.runLater(this.catchUp()).catch(error => this.end(error))
@@ -187,7 +187,7 @@ class WatchCall {
 
   private *catchUp(): Steps<void> {
     for (const watch of this.unsynced) {
-      if (this.exchange.isBehind) break
+      if (this.exchange.needsDrain) break
       // If the watch is still behind afterwards, it rejoins at the end of the line.
       this.unsynced.delete(watch)
       yield* watch.catchUp(this.budget)

@@ -14,6 +14,6 @@ export const openRecords = (disk: Disk, folder: string): Promise<RecordsFile> =>
     title: 'putnext-authority',
     version: 1,
     owner: 'the CA',
-    ifDamaged: 'restore it from a copy; without it the CA starts, but has forgotten all revocations',
+    damageHint: 'restore it from a copy; without it the CA starts, but has forgotten all revocations',
     read: saved => new AuthorityRecords(saved as SavedRecords | undefined),
   })

@@ -28,7 +28,7 @@ export interface SignedList {
   /** The list, followed by its signer's certificate. */
   readonly pem: string
   readonly digest: string
-  readonly madeMs: number
+  readonly createdMs: number
 }
 
 /** A node's report of its revocation lists. */
@@ -71,14 +71,14 @@ export class RevocationLists {
   /** A new list changes the tables. */
   current(nowMs: number): SignedList {
     const { signer, records, list } = this
-    if (list !== null && nowMs >= list.madeMs && nowMs < list.madeMs + LIST_MS) return list
+    if (list !== null && nowMs >= list.createdMs && nowMs < list.createdMs + LIST_MS) return list
     const time = BigInt(Math.floor(nowMs))
     const number = time > records.listNumber ? time : records.listNumber + 1n
     const der = makeRevocationList(signer, this.entries(nowMs), { nowMs, number, namesNodes: true })
     const pem = toPem('X509 CRL', der) + certificatesPem(signer.chain)
     records.listNumber = number
     records.changes++
-    this.list = { der, pem, digest: digestOfList(pem), madeMs: nowMs }
+    this.list = { der, pem, digest: digestOfList(pem), createdMs: nowMs }
     return this.list
   }
 

@@ -9,13 +9,13 @@ import { backoff } from '../../../../stack/base/delay.ts'
 
 interface GuessLimit {
   /** Failures that cause no pause. */
-  readonly free: number
+  readonly freeFailures: number
   readonly pauseMsMax: number
 }
 
-const ADDRESS_LIMIT: GuessLimit = { free: 5, pauseMsMax: 60_000 }
+const ADDRESS_LIMIT: GuessLimit = { freeFailures: 5, pauseMsMax: 60_000 }
 /** Far shorter than an address's pause, so that one address cannot keep a user waiting. */
-const USER_LIMIT: GuessLimit = { free: 10, pauseMsMax: 5_000 }
+const USER_LIMIT: GuessLimit = { freeFailures: 10, pauseMsMax: 5_000 }
 const FIRST_PAUSE_MS = 1_000
 /** Time without a failure after which the count starts again, in ms. */
 const RESET_MS = 15 * 60_000
@@ -43,10 +43,10 @@ export class LoginThrottle {
   }
 
   failed(user: string, address: string, nowMs: number): void {
-    for (const [key, { free, pauseMsMax }] of this.countersOf(user, address)) {
+    for (const [key, { freeFailures, pauseMsMax }] of this.countersOf(user, address)) {
       const before = this.failures.get(key)
       const count = before === undefined || nowMs - before.lastMs > RESET_MS ? 1 : before.count + 1
-      const pauseMs = count < free ? 0 : backoff(FIRST_PAUSE_MS, pauseMsMax, count - free)
+      const pauseMs = count < freeFailures ? 0 : backoff(FIRST_PAUSE_MS, pauseMsMax, count - freeFailures)
       this.failures.setNewest(key, { count, lastMs: nowMs, pauseMs })
     }
   }

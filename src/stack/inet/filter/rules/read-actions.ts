@@ -40,19 +40,25 @@ export function readCounts(tokens: RuleTokens): RuleCounter {
 /** Reads `rate [over] N[ kbytes]/second [burst N packets|kbytes]`. */
 export function readLimit(tokens: RuleTokens): RateLimiter {
   tokens.expect('rate')
-  const isOver = tokens.take('over')
-  if (!isOver) tokens.take('until')
+  const isInverted = tokens.take('over')
+  if (!isInverted) tokens.take('until')
   const count = tokens.integer(1, 2 ** 32 - 1)
   const unit = Object.hasOwn(BYTES, tokens.peek()) ? readKeyword(tokens, BYTES) : null
   tokens.expect('/')
   const period = readKeyword(tokens, SECONDS)
   const seconds = SECONDS[period]
-  const lead = `rate ${isOver ? 'over ' : ''}${count}${unit === null ? '' : ` ${unit}`}/${period}`
+  const lead = `rate ${isInverted ? 'over ' : ''}${count}${unit === null ? '' : ` ${unit}`}/${period}`
   const given = tokens.take('burst') ? tokens.integer(0, 2 ** 32 - 1) : null
   if (unit === null) {
     if (given !== null) tokens.expect('packets')
     const burst = given || BURST_PACKETS
-    return new RateLimiter({ rate: count, seconds, burst, isOver, text: `${lead} burst ${burst} packets` })
+    return new RateLimiter({
+      rate: count,
+      seconds,
+      burst,
+      isInverted,
+      text: `${lead} burst ${burst} packets`,
+    })
   }
   const burstUnit = given === null ? 'bytes' : readKeyword(tokens, BYTES)
   const rate = count * BYTES[unit]
@@ -62,7 +68,7 @@ export function readLimit(tokens: RuleTokens): RateLimiter {
     rate,
     seconds,
     burst: rate + (given ?? 0) * BYTES[burstUnit],
-    isOver,
+    isInverted,
     isBytes: true,
     text,
   })

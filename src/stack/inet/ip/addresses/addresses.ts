@@ -107,7 +107,7 @@ export class AddressTable {
   }
 
   /** The addresses of one interface. */
-  on(link: IpInterface): readonly OwnAddress[] {
+  onLink(link: IpInterface): readonly OwnAddress[] {
     return this.byKey(link)
   }
 

@@ -33,7 +33,7 @@ interface Entry {
   /** The route's link or next hop, for a message. */
   readonly needs: string
   /** Null while the node lacks the link. */
-  placed: InstalledRoute | null
+  installed: InstalledRoute | null
 }
 
 const keyOf = (prefix: Prefix): string => formatPrefix(network(prefix))
@@ -83,7 +83,7 @@ export class OwnedRoutes implements RouteOwner {
       entries.set(key, entry)
       // Add first, so that a gateway of both keeps its number, which queued packets carry.
       this.install(entry)
-      if (entry.placed === null) this.arm(this.linkWait, LINK_WAIT)
+      if (entry.installed === null) this.arm(this.linkWait, LINK_WAIT)
       this.withdraw(former)
       ip.destinations.invalidate()
     }
@@ -129,7 +129,7 @@ export class OwnedRoutes implements RouteOwner {
       if (zone === 0 && link === undefined) refuse(`${via} is link-local, so the route needs a link`)
       if (zone && link !== undefined && zone !== zoneNumber(link)) refuse(`${via} is not on ${link}`)
       const needs = link === undefined ? `a link to ${via}` : `the link ${link}`
-      return { route, link, needs, placed: null }
+      return { route, link, needs, installed: null }
     })
   }
 
@@ -144,16 +144,16 @@ export class OwnedRoutes implements RouteOwner {
   /** Puts a route on the link that it should have now. @returns whether the table has changed */
   private install(entry: Entry): boolean {
     const link = this.linkOf(entry)
-    if (link === (entry.placed?.interface ?? null)) return false
+    if (link === (entry.installed?.interface ?? null)) return false
     this.withdraw(entry)
     const { origin, name: owner } = this
-    entry.placed = link && this.ip.routes.add({ ...entry.route, interface: link, origin, owner })
+    entry.installed = link && this.ip.routes.add({ ...entry.route, interface: link, origin, owner })
     return true
   }
 
   private withdraw(entry: Entry | undefined): void {
     const { numbered, routes } = this.ip
-    const installed = entry?.placed
+    const installed = entry?.installed
     // A link that was removed took its routes with it.
     if (installed && numbered[installed.interface.index] === installed.interface)
       routes.remove(() => true, [installed])
@@ -166,7 +166,7 @@ export class OwnedRoutes implements RouteOwner {
   }
 
   private warnOfLinks(): void {
-    const waiting = this.entries.values().find(({ placed }) => placed === null)
+    const waiting = this.entries.values().find(({ installed }) => installed === null)
     if (waiting === undefined) return
     const links = this.ip.interfaces.flatMap(link => link?.name ?? []).join(', ')
     const { runtime } = this.ip

@@ -96,7 +96,7 @@ export function selectAmongAll(
   out: IpInterface,
   gateway: AddressWords | null,
 ): OwnAddress | null {
-  const near = out.loopback ? null : selectSource(addresses.on(out), family, destination, out, gateway)
+  const near = out.loopback ? null : selectSource(addresses.onLink(out), family, destination, out, gateway)
   const fits = near !== null && scopeOf(family, near.prefix.address.words) === scopeOf(family, destination)
   if (fits && advertisedSource(near)?.isDeprecated !== true) return near
   return selectSource(addresses.all, family, destination, out, gateway)
@@ -114,10 +114,10 @@ function selectBorrowed(
 ): OwnAddress | null {
   const { source } = out
   if (source === null || scopeOf(family, destination) !== SCOPE_GLOBAL) return null
-  for (const { prefix } of addresses.on(out)) if (contains(prefix, family, destination)) return null
+  for (const { prefix } of addresses.onLink(out)) if (contains(prefix, family, destination)) return null
   for (const prefix of source.except) if (contains(prefix, family, destination)) return null
   for (const { interface: lender } of addresses.all)
-    if (lender.name === source.link) return selectSource(addresses.on(lender), family, destination, out)
+    if (lender.name === source.link) return selectSource(addresses.onLink(lender), family, destination, out)
   return null
 }
 
@@ -142,7 +142,7 @@ export function sourceAffinity(
   out: IpInterface,
   gateway: IpAddress | null,
 ): number {
-  const own = addresses.on(out)
+  const own = addresses.onLink(out)
   for (let i = 0; i < own.length; i++) {
     const { prefix } = own[i]!
     if (sameWords(prefix.address.words, source))

@@ -52,7 +52,7 @@ export function congestionIdle(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   const idleMs = tcp.clockMs - tcb.lastOutAt
   if (idleMs <= tcb.rtoMs) return
   capAges(tcp, tcb, flight)
-  if (flight.controller?.isHeld) return
+  if (flight.controller?.isPacingLimited) return
   flight.controller?.notify('idle')
   if (flight.ownsWindow) return
   const least = Math.min(initialWindow(tcp, tcb), tcb.cwnd)

@@ -46,7 +46,7 @@ class Controller implements FlightController {
   readonly rate: RateSampler | null
   pacingRate = 0
   dueUs = 0
-  isHeld = false
+  isPacingLimited = false
   protected readonly tcp: Tcp
   protected readonly tcb: Tcb
   protected readonly flow: { -readonly [Key in keyof CongestionFlow]: CongestionFlow[Key] }
@@ -131,7 +131,7 @@ class Controller implements FlightController {
     this.call('event', event)
   }
 
-  acked(result: AckResult): void {
+  onAck(result: AckResult): void {
     if (this.rate === null || result.delivered <= 0) return
     this.call('ack', result)
   }
@@ -140,7 +140,7 @@ class Controller implements FlightController {
     if (this.rate !== null) this.call('lost', slot)
   }
 
-  writes(flight: Flight): void {
+  onWrite(flight: Flight): void {
     const { tcb } = this
     const isDry = ((flight.queue.endSeq - tcb.sndNxt) | 0) < tcb.sndMss && flight.board.waitingBytes === 0
     if (this.rate !== null && isDry && pipe(tcb, flight) < tcb.cwnd) this.markAppLimited()

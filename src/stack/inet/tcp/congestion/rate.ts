@@ -117,7 +117,7 @@ export class RateSampler {
   }
 
   /** Frees the stamps of an idle connection. */
-  rest(): void {
+  freeStamps(): void {
     this.stamps = NO_STAMPS
   }
 

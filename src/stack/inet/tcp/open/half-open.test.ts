@@ -150,8 +150,8 @@ describe('tcp/half-open', () => {
     expect(table.findTuple(...words, PORTS)).toBe(index)
     table.remove(index)
     // With all in one bucket, so to speak, every word is compared, not only hashed.
-    const inner = table as unknown as { hash: { of(): number } }
-    inner.hash.of = () => 0
+    const inner = table as unknown as { hash: { hash(): number } }
+    inner.hash.hash = () => 0
     const again = table.add(peer(1), 2, PORTS, 5)
     expect(table.findTuple(...words, PORTS)).toBe(again)
     for (let i = 0; i < 8; i++) {

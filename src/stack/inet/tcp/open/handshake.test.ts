@@ -273,7 +273,7 @@ describe('inet/tcp: passive opening', () => {
       if (round % 4 !== 0) peer.send('R')
       expect(listener.waiting).toBe(1)
       const tcb = acceptNext(t.tcp, listener)!
-      expect(listener.endOf(tcb)).toBe(round % 4 !== 0 ? 'reset' : null)
+      expect(listener.closeReasonOf(tcb)).toBe(round % 4 !== 0 ? 'reset' : null)
     }
     expect([listener.waiting, acceptNext(t.tcp, listener)]).toEqual([0, null])
     expect(t.counters['ended-unaccepted']).toBe(30)

@@ -114,13 +114,17 @@ describe('inet/tcp/listener', () => {
     first.send('R')
     expect([listener.waiting, listener.hasRoom, t.counters['ended-unaccepted']]).toEqual([2, false, 1])
     const one = acceptNext(t.tcp, listener)!
-    expect([one.state, listener.endOf(one)]).toEqual([CLOSED, 'reset'])
+    expect([one.state, listener.closeReasonOf(one)]).toEqual([CLOSED, 'reset'])
     const mp = takeData(t.tcp, one)!
     expect(messageBytes(mp)).toBe(3)
     freemsg(mp)
     release(t.tcp, one)
     const two = acceptNext(t.tcp, listener)!
-    expect([two.state, listener.endOf(two), acceptNext(t.tcp, listener)]).toEqual([ESTABLISHED, null, null])
+    expect([two.state, listener.closeReasonOf(two), acceptNext(t.tcp, listener)]).toEqual([
+      ESTABLISHED,
+      null,
+      null,
+    ])
     abort(t.tcp, two)
     t.take()
     t.finish()

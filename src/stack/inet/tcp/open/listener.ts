@@ -128,7 +128,7 @@ export class Listener implements ConnectionUser {
   }
 
   /** The close reason of a connection that had already ended when {@link acceptNext} returned it. Otherwise null. */
-  endOf(tcb: Tcb): CloseReason | null {
+  closeReasonOf(tcb: Tcb): CloseReason | null {
     return this.closeReasons.get(tcb) ?? null
   }
 

@@ -15,7 +15,7 @@ export class SourceCounts {
   }
 
   /** The count for an address. May overestimate slightly. */
-  of(hash: number): number {
+  count(hash: number): number {
     return Math.min(this.cells[cellA(hash)]!, this.cells[cellB(hash)]!)
   }
 }

@@ -148,9 +148,9 @@ function processAck(
     if ((tcb.flags & F_URGENT_OUT) !== 0) urgentAcknowledged(tcb, flight)
     const data = ((seg.ack - queue.endSeq) | 0) > 0 ? queue.endSeq : seg.ack
     if (((data - queue.headSeq) | 0) > 0) {
-      const weight = queue.weight
+      const weight = queue.arenaBytes
       freed = queue.acknowledge(data)
-      weightFreed = weight - queue.weight
+      weightFreed = weight - queue.arenaBytes
     }
     if (flight.mtuProbeSize > 0) probeAcked(tcp, tcb, flight)
   } else if (board.count === 0) return null

@@ -56,7 +56,7 @@ export function recoveryOnAck(tcp: Tcp, tcb: Tcb, flight: Flight, result: AckRes
     }
   }
   if (!flight.ownsWindow) adjustWindow(tcp, tcb, flight, result)
-  flight.controller?.acked(result)
+  flight.controller?.onAck(result)
   return wait
 }
 

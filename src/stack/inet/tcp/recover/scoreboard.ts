@@ -329,7 +329,7 @@ export class Scoreboard {
 
   /** Forgets everything. */
   clear(): void {
-    this.rate?.rest()
+    this.rate?.freeStamps()
     this.rate = null
     this.blocks.fill(null)
     if (this.capacity > CAPACITY_KEPT) {

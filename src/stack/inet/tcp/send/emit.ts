@@ -97,7 +97,7 @@ export function emitSegment(
   header.cont = payload
   const isPacket = IPV4_HEADER_SIZE + size + length <= PACKET_BYTES_MAX
   const straight =
-    (isPacket ? tcp.host.straightFor?.(tcb, size + Math.min(length, tcb.sndMss)) : null) ?? null
+    (isPacket ? tcp.host.fastPathFor?.(tcb, size + Math.min(length, tcb.sndMss)) : null) ?? null
   const request = straight === null ? connectionRequest(tcp, tcb, control) : null
   if (request !== null) request.cont = header
   else if (straight === null) return noBuffers(tcp, header)

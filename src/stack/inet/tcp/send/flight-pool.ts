@@ -56,7 +56,7 @@ export function releaseFlight(tcp: Tcp, tcb: Tcb): void {
   tcp.flights--
   flight.controller = null
   flight.board.clear()
-  tcp.memoryUsed -= flight.queue.weight
+  tcp.memoryUsed -= flight.queue.arenaBytes
   flight.queue.clear()
   if (tcp.freeFlights >= POOL_MAX) return
   tcp.freeFlights++

@@ -42,14 +42,14 @@ export interface FlightController {
   readonly pacingRate: number
   dueUs: number
   /** The sender last stopped for the pacing rate, and not for the window or the program. */
-  isHeld: boolean
+  isPacingLimited: boolean
   /** Calls the control, and applies what it set. @returns false if it failed */
   call(hook: CongestionHook, argument: number, cause?: CongestionCause): boolean
   notify(event: CongestionEvent): void
-  acked(result: AckResult): void
+  onAck(result: AckResult): void
   lost(slot: number): void
   /** Called before the program's data is queued. */
-  writes(flight: Flight): void
+  onWrite(flight: Flight): void
 }
 
 export class Flight {

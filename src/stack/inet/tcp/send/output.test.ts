@@ -394,7 +394,7 @@ describe('tcp/output: the end, and the link', () => {
     for (let i = 0; i < 20; i++) t.write(peer.tcb, new Uint8Array(1), false)
     next()
     expect(sent).toBe(100)
-    expect(t.tcp.memoryUsed).toBe(peer.tcb.flight!.queue.weight)
+    expect(t.tcp.memoryUsed).toBe(peer.tcb.flight!.queue.arenaBytes)
     t.flush()
     const got = Buffer.concat(t.take().map(s => s.data)).subarray(20)
     expect([...got]).toEqual(Array.from({ length: 10_000 }, (_, i) => Math.floor(i / 100)))

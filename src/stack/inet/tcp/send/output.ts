@@ -193,7 +193,7 @@ function sendNew(tcp: Tcp, tcb: Tcb, flight: Flight): void {
     sent = true
     if (tcb.flight !== flight) return
   }
-  if (!waits && flight.controller !== null) flight.controller.isHeld = false
+  if (!waits && flight.controller !== null) flight.controller.isPacingLimited = false
   updateCwndUsage(tcb, flight, sent, limited)
   if (!sent) return
   if (idle) tcb.troubleAt = tcp.clockMs

@@ -19,7 +19,7 @@ export function isPaced(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
   let left = 0
   if (controller !== null && controller.pacingRate > 0) {
     left = Math.max(0, controller.dueUs - tcp.clockUs) | 0
-    if (left > 0) controller.isHeld = true
+    if (left > 0) controller.isPacingLimited = true
   } else if (tcp.settings.pacing !== 0 && tcb.srtt !== 0) {
     left = Math.max(0, flight.paceAtUs - tcp.clockUs) | 0
   }
@@ -32,7 +32,7 @@ export function isPaced(tcp: Tcp, tcb: Tcb, flight: Flight): boolean {
 export function pace(tcp: Tcp, tcb: Tcb, flight: Flight, bytes: number): void {
   const { controller } = flight
   if (controller !== null && controller.pacingRate > 0) {
-    const earliest = tcp.clockUs - (controller.isHeld ? HELD_CATCH_UP_US : PAUSE_CATCH_UP_US)
+    const earliest = tcp.clockUs - (controller.isPacingLimited ? HELD_CATCH_UP_US : PAUSE_CATCH_UP_US)
     controller.dueUs = Math.max(controller.dueUs, earliest) + (bytes * 1e6) / controller.pacingRate
     return
   }

@@ -63,12 +63,12 @@ describe('tcp/send-queue', () => {
         sent += length
       } else if (sent > acked) {
         acked += 1 + random.below(sent - acked)
-        const before = queue.weight
+        const before = queue.arenaBytes
         const freed = queue.acknowledge((base + acked) | 0)
-        weight -= before - queue.weight
+        weight -= before - queue.arenaBytes
         if (freed !== null) freemsg(freed)
       }
-      expect([queue.bytes, queue.endSeq, queue.headSeq, queue.weight]).toEqual([
+      expect([queue.bytes, queue.endSeq, queue.headSeq, queue.arenaBytes]).toEqual([
         put - acked,
         (base + put) | 0,
         (base + acked) | 0,
@@ -97,7 +97,7 @@ describe('tcp/send-queue', () => {
     expect(released).toBe(0)
     freemsg(freed)
     expect(released).toBe(1)
-    expect([queue.weight, queue.bytes]).toEqual([0, 0])
+    expect([queue.arenaBytes, queue.bytes]).toEqual([0, 0])
   })
 
   it('a storm of one-byte writes is held in a small multiple of its bytes; the first few stay as they are', () => {
@@ -111,7 +111,7 @@ describe('tcp/send-queue', () => {
     expect(arena.copies.stack.bytes).toBe(0)
     for (let i = 16; i < 100_000; i++) push(i)
     expect(arena.copies.stack.bytes).toBe(100_000 - 16)
-    expect(queue.weight).toBeLessThan(1.3 * 100_000 + 16 * 256)
+    expect(queue.arenaBytes).toBeLessThan(1.3 * 100_000 + 16 * 256)
     const views = queue.views(queue.head, queue.head!.rptr, 20_000)!
     expect(Buffer.compare(flat(views), pattern(0, 20_000))).toBe(0)
     freemsg(views)
@@ -127,7 +127,7 @@ describe('tcp/send-queue', () => {
       queue.append(arena, mp)
       queue.freeCopied()
     }
-    expect(queue.weight).toBeLessThan(16 * 66_560 + 2.1 * 200_000)
+    expect(queue.arenaBytes).toBeLessThan(16 * 66_560 + 2.1 * 200_000)
     queue.clear()
   })
 
@@ -152,11 +152,11 @@ describe('tcp/send-queue', () => {
     block.wptr += 4_096
     for (let i = 0; i < 100; i++) queue.append(arena, dupb(block)!)
     freemsg(block)
-    expect([arena.copies.stack.bytes, queue.weight]).toEqual([0, 66_560 + 99 * 2_048])
+    expect([arena.copies.stack.bytes, queue.arenaBytes]).toEqual([0, 66_560 + 99 * 2_048])
     freemsg(queue.acknowledge(99 * 4_096 + 1)!)
-    expect(queue.weight).toBe(66_560)
+    expect(queue.arenaBytes).toBe(66_560)
     freemsg(queue.acknowledge(100 * 4_096)!)
-    expect(queue.weight).toBe(0)
+    expect(queue.arenaBytes).toBe(0)
   })
 
   it('bytes gathered behind what is in flight do not show in it', () => {

@@ -39,7 +39,7 @@ export class SendQueue {
   endSeq = 0
   blocks = 0
   /** Arena bytes of all blocks. */
-  weight = 0
+  arenaBytes = 0
   /** Block that holds the next unsent byte. The offset may be at its end. Null until data is queued. */
   cursor: Mblk | null = null
   cursorOffset = 0
@@ -67,7 +67,7 @@ export class SendQueue {
    * @returns the increase in arena bytes held by the queue
    */
   append(arena: Arena, mp: Mblk, isUnderPressure = false): number {
-    const before = this.weight
+    const before = this.arenaBytes
     for (let bp: Mblk | null = mp; bp !== null;) {
       const next: Mblk | null = bp.cont
       const length = bp.wptr - bp.rptr
@@ -75,21 +75,21 @@ export class SendQueue {
       if (length === 0 || bp.type !== M_DATA) this.deferFree(bp)
       else if (
         shouldCoalesce(bp, length, isUnderPressure) &&
-        this.mayGather(isUnderPressure) &&
-        this.gather(arena, bp, length)
+        this.mayCoalesce(isUnderPressure) &&
+        this.coalesce(arena, bp, length)
       )
         this.deferFree(bp)
       else this.link(bp, length)
       bp = next
     }
-    return this.weight - before
+    return this.arenaBytes - before
   }
 
   /**
    * Whether to coalesce a small block. False after a large block: a large message with a short tail wastes little
    * memory.
    */
-  private mayGather(isUnderPressure: boolean): boolean {
+  private mayCoalesce(isUnderPressure: boolean): boolean {
     const { tail } = this
     if (this.blocks < LOOSE_BLOCKS || tail === null) return false
     return this.isCoalescing || shouldCoalesce(tail, tail.wptr - tail.rptr, isUnderPressure)
@@ -115,7 +115,7 @@ export class SendQueue {
     markSendOnly(bp)
     bp.at = null
     bp.next = null
-    this.weight += weight(bp, this.tail)
+    this.arenaBytes += weight(bp, this.tail)
     if (this.tail === null) this.head = bp
     else this.tail.cont = bp
     if (this.cursor === null) {
@@ -129,7 +129,7 @@ export class SendQueue {
   }
 
   /** Copies a block's bytes behind the tail. @returns false if there is no memory for it */
-  private gather(arena: Arena, bp: Mblk, length: number): boolean {
+  private coalesce(arena: Arena, bp: Mblk, length: number): boolean {
     const tail = this.tail!
     if (!this.isCoalescing || tail.dblk.lim - tail.wptr < length) {
       const fresh = allocb(arena, Math.max(FRAME_BLOCK_BYTES, length))
@@ -238,7 +238,7 @@ export class SendQueue {
       }
       left -= have
       this.blocks--
-      this.weight -= weight(bp, bp.cont)
+      this.arenaBytes -= weight(bp, bp.cont)
       last = bp
       bp = bp.cont
     }
@@ -260,13 +260,13 @@ export class SendQueue {
 
   /** @returns arena bytes that were held */
   clear(): number {
-    const { head, weight: held } = this
+    const { head, arenaBytes: held } = this
     this.head = null
     this.tail = null
     this.cursor = null
     this.isCoalescing = false
     this.blocks = 0
-    this.weight = 0
+    this.arenaBytes = 0
     this.viewEndBlock = null
     if (head !== null) freemsg(head)
     return held

@@ -19,7 +19,7 @@ export function send(tcp: Tcp, tcb: Tcb, mp: Mblk): void {
   // A stream has no message boundaries, so drop an empty message without taking a flight record.
   if (isEmpty(mp)) return freemsg(mp)
   const flight = takeFlight(tcp, tcb)
-  flight.controller?.writes(flight)
+  flight.controller?.onWrite(flight)
   const { queue } = flight
   tcp.memoryUsed += queue.append(tcp.arena, mp, memoryInUse(tcp) >= HALF_PERCENT)
   tcb.flags |= F_PUSH

@@ -51,7 +51,7 @@ export function mayStayInZeroWindow(tcp: Tcp, tcb: Tcb, flight: Flight): boolean
   if ((tcb.flags & F_ZERO_WINDOW) === 0) return true
   const heldMs = tcp.clockMs - flight.heldSinceMs
   if (heldMs < HONEST_MS) return true
-  const count = tcp.zeroWindows.of(hashPeer(tcp, tcb))
+  const count = tcp.zeroWindows.count(hashPeer(tcp, tcb))
   if (count <= tcp.settings.zeroWindowPerSource && !isTooLong(memoryInUse(tcp), heldMs, count)) return true
   tcp.counters['zero-window-killed']++
   return false

@@ -47,7 +47,7 @@ export interface HeldSyn {
   readonly local: SocketName
   readonly remote: SocketName
   /** Called if an undecided or accepted attempt ends without a connection. */
-  onGone: (() => void) | null
+  onAbort: (() => void) | null
   /** Sends the SYN-ACK. `onOpen` gets the connection's stream after the handshake. */
   accept(onOpen: (stream: Stream) => void): void
   refuse(): void
@@ -183,7 +183,7 @@ export class HeldSyns implements SynHolder {
       local: nameAt(LOCAL, ports >>> 16),
       remote: nameAt(REMOTE, ports & 0xffff),
       state: 'held',
-      onGone: null,
+      onAbort: null,
       onOpen: null,
       firstMs: tcp.nowMs,
       dueMs: (tcp.nowMs + REPEAT_MS) | 0,
@@ -258,7 +258,7 @@ export class HeldSyns implements SynHolder {
     for (const attempt of unreported) {
       unreported.delete(attempt)
       if (attempt.state === 'held') this.handlers.onSyn(attempt)
-      else attempt.onGone?.()
+      else attempt.onAbort?.()
     }
   }
 
@@ -280,6 +280,6 @@ export class HeldSyns implements SynHolder {
     this.tcp.listeners.catchAll = this.tcp.halfOpen.onRemove = null
     const ended = [...this.established.splice(0), ...this.unreported]
     this.unreported.clear()
-    for (const attempt of ended) attempt.onGone?.()
+    for (const attempt of ended) attempt.onAbort?.()
   }
 }

@@ -145,7 +145,7 @@ function openStream(
     const tcb = options.accept.accept()
     if (tcb === null) throw new StackError('ERR_WOULD_BLOCK', 'no connection waits to be accepted')
     tcb.user = c
-    c.begin(tcb, options.accept.listener.endOf(tcb))
+    c.begin(tcb, options.accept.listener.closeReasonOf(tcb))
   } else {
     transport.updateClock()
     c.isClient = true

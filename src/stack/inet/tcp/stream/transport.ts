@@ -57,7 +57,7 @@ interface ConnectionStream extends ConnectionUser {
   /** @param tcb - passed in because the connection may close before the stream has stored it */
   closed(tcb: Tcb, reason: CloseReason): void
   urgent(): void
-  trouble(code: number): void
+  onSoftError(code: number): void
   unread(): number
   unreadHeld(): number
 }
@@ -290,7 +290,7 @@ export class TcpTransport implements TcpHost, FastPathReceiver {
     else putnext(this.lower, mp)
   }
 
-  straightFor({ family, local3, remote3 }: Tcb, largestBytes: number): IpFastPath | null {
+  fastPathFor({ family, local3, remote3 }: Tcb, largestBytes: number): IpFastPath | null {
     const { fastPath: straight, lower } = this
     return family === 4 && lower !== null && straight?.takes(lower, local3, remote3, largestBytes) === true
       ? straight
@@ -334,7 +334,7 @@ export class TcpTransport implements TcpHost, FastPathReceiver {
   onSoftError(tcb: Tcb, code: number): void {
     if (code === 0) this.logSoftError(tcb)
     // SHLD-20: unless the program has turned these reports off.
-    if (tcb.settings.troubleReports) streamOf(tcb)?.trouble(code)
+    if (tcb.settings.troubleReports) streamOf(tcb)?.onSoftError(code)
   }
 
   private logSoftError(tcb: Tcb): void {

@@ -99,7 +99,7 @@ describe('tcp/demux: connections', () => {
   it('a chain too long for chance has another hash taken, and everything is still found', () => {
     const table = new ConnectionTable(1)
     // What somebody who knew the key could do.
-    const { hash } = table as unknown as { hash: { of(...words: number[]): number; rekey(): void } }
+    const { hash } = table as unknown as { hash: { hash(...words: number[]): number; rekey(): void } }
     let rekeyed = 0
     const { rekey } = hash
     hash.rekey = function () {
@@ -110,7 +110,7 @@ describe('tcp/demux: connections', () => {
     for (let i = 0; tcbs.length < 60; i++) {
       const tuple = { remote: [0, 0, MAPPED_WORD, i], local: [0, 0, MAPPED_WORD, 1], ports: 7 }
       const [r, l] = [tuple.remote, tuple.local]
-      if (rekeyed === 0 && (hash.of(...r, ...l, 7) & 63) !== 0) continue
+      if (rekeyed === 0 && (hash.hash(...r, ...l, 7) & 63) !== 0) continue
       const tcb = makeTcb(tuple)
       tcbs.push(tcb)
       expect(table.add(tcb)).toBe(true)

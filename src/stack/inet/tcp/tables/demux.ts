@@ -79,7 +79,7 @@ export class ConnectionTable {
     l3: number,
     ports: number,
   ): Tcb | null {
-    const bucket = this.hash.of(r0, r1, r2, r3, l0, l1, l2, l3, ports) & (this.buckets.length - 1)
+    const bucket = this.hash.hash(r0, r1, r2, r3, l0, l1, l2, l3, ports) & (this.buckets.length - 1)
     let tcb: Tcb | null = this.buckets[bucket]!
     while (
       tcb !== null &&
@@ -157,7 +157,7 @@ export class ConnectionTable {
 
   private bucketOf(tcb: Tcb): number {
     return (
-      this.hash.of(
+      this.hash.hash(
         tcb.remote0,
         tcb.remote1,
         tcb.remote2,

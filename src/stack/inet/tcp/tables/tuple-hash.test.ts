@@ -16,7 +16,7 @@ function meetings(a: Tuple, b: Tuple, keys: number): number {
   const hash = new TupleHash(7)
   let count = 0
   for (let i = 0; i < keys; i++) {
-    if (hash.of(...a) === hash.of(...b)) count++
+    if (hash.hash(...a) === hash.hash(...b)) count++
     hash.rekey()
   }
   return count
@@ -26,8 +26,8 @@ describe('tcp/tuple-hash', () => {
   it('is the same for the same tuple and key, and has 22 bits', async () => {
     await fc.assert(
       fc.property(fc.oneof(v4, v6), word, (tuple, seed) => {
-        const value = new TupleHash(seed).of(...tuple)
-        expect(new TupleHash(seed).of(...tuple)).toBe(value)
+        const value = new TupleHash(seed).hash(...tuple)
+        expect(new TupleHash(seed).hash(...tuple)).toBe(value)
         expect(value >>> TUPLE_HASH_BITS).toBe(0)
       }),
     )
@@ -85,7 +85,7 @@ describe('tcp/tuple-hash', () => {
       let looks = 0
       for (let key = 0; key < keys; key++) {
         const counts = new Int32Array(items)
-        for (let i = 0; i < items; i++) looks += ++counts[hash.of(...make(i)) & (items - 1)]!
+        for (let i = 0; i < items; i++) looks += ++counts[hash.hash(...make(i)) & (items - 1)]!
         hash.rekey()
       }
       // Pairwise independence: 1.5 is to be expected for every set of tuples, wide of it for some keys.

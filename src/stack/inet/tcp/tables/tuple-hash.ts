@@ -36,7 +36,7 @@ export class TupleHash {
    * Hashes the remote words, the local words and `localPort << 16 | remotePort`.
    * @returns 0 to 2^22 - 1
    */
-  of(
+  hash(
     r0: number,
     r1: number,
     r2: number,

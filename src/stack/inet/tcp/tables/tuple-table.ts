@@ -71,7 +71,7 @@ export class TupleTable {
   ): number {
     if (this.size === 0) return -1
     const records = this.words
-    const bucket = this.hash.of(r0, r1, r2, r3, l0, l1, l2, l3, ports) & (this.heads.length - 1)
+    const bucket = this.hash.hash(r0, r1, r2, r3, l0, l1, l2, l3, ports) & (this.heads.length - 1)
     for (let link = this.heads[bucket]!; link !== 0; link = this.links[link - 1]!) {
       const at = (link - 1) * this.stride
       if (
@@ -157,7 +157,7 @@ export class TupleTable {
   private bucketOf(number: number): number {
     const records = this.words
     const at = number * this.stride
-    const hash = this.hash.of(
+    const hash = this.hash.hash(
       records[at]!,
       records[at + 1]!,
       records[at + 2]!,

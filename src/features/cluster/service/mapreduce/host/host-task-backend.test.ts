@@ -48,9 +48,16 @@ const workOf = (spec: JobSpec, job = Buffer.from(spec.secret).toString('hex')) =
 
 /** Runs a map task on all of the job's first input. @returns its output */
 async function map(spec: JobSpec, more: Partial<MapWork> = {}): Promise<string> {
-  const into = at(`part-${++count}`)
-  await workplace.map({ ...workOf(spec), file: 0, start: 0, end: spec.files[0]!.size, into, ...more })
-  return fs.readFileSync(into, 'utf8')
+  const destination = at(`part-${++count}`)
+  await workplace.map({
+    ...workOf(spec),
+    file: 0,
+    start: 0,
+    end: spec.files[0]!.size,
+    destination,
+    ...more,
+  })
+  return fs.readFileSync(destination, 'utf8')
 }
 
 /** Rewrites a file until the clock of its file system has passed the present. */
@@ -198,14 +205,16 @@ describe.skipIf(!isBuilt)(titleWithSkipReason('tasks on threads', isBuilt ? '' :
     const path = write('catch.mjs', module)
     const spec = specOf(path, { reduce: path, reduces: 1, inputs: [write('in', 'line\n'.repeat(20_000))] })
     const work = { ...workOf(spec), file: 0, start: 0, end: spec.files[0]!.size }
-    const { size } = await workplace.map({ ...work, into: 'run' })
+    const { size } = await workplace.map({ ...work, destination: 'run' })
     fs.truncateSync(at('scratch/run'), size - 9)
     await expect(
       workplace.reduce({ ...workOf(spec), runs: [{ name: 'run', offset: 0, size }], into: at('part') }),
     ).rejects.toMatchObject({ name: 'WorkerTrouble', message: `${at('scratch/run')} is shorter than it was` })
     expect(fs.existsSync(at('part'))).toBe(false)
     fs.rmSync(at('scratch'), { recursive: true })
-    await expect(workplace.map({ ...work, into: 'run' })).rejects.toMatchObject({ name: 'WorkerTrouble' })
+    await expect(workplace.map({ ...work, destination: 'run' })).rejects.toMatchObject({
+      name: 'WorkerTrouble',
+    })
   })
 
   it('a program that is killed fails, and one that leaves input unread is warned of', async () => {

@@ -49,8 +49,8 @@ export class HostTaskBackend implements TaskBackend {
     return modules
   }
 
-  async map({ spec, file, start, end, skip, isLast, into, ...watch }: MapWork): Promise<MapOutput> {
-    const path = spec.reduces === 0 ? into : this.scratchPath(into)
+  async map({ spec, file, start, end, skip, isLast, destination, ...watch }: MapWork): Promise<MapOutput> {
+    const path = spec.reduces === 0 ? destination : this.scratchPath(destination)
     const verified = await this.verified(spec)
     return this.threads.run(
       { kind: 'map', spec, verified, file, start, end, skip, isLast, into: path },

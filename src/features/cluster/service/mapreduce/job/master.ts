@@ -118,7 +118,7 @@ class JobMaster {
 
   async run(): Promise<void> {
     const { plan, workItem: piece, spec } = this
-    const { workplace } = this.context
+    const { backend } = this.context
     const draft = draftPath(spec, piece.name)
     try {
       if (!this.isEnding) {
@@ -128,13 +128,13 @@ class JobMaster {
       piece.check()
       if (plan.problem === null) await this.publishOutput(draft)
       await this.publishPhase(plan.problem === null ? JobPhase.DONE : JobPhase.FAILED)
-      if (plan.problem !== null) await workplace.discard(draft)
+      if (plan.problem !== null) await backend.discard(draft)
       await this.forget()
     } catch (error) {
       // Removing a job also stops this member's work on it, so the error may not be `Cancelled`. Check the store too.
       if (!(error instanceof Cancelled || (await this.isRemoved()))) throw error
       await this.forget()
-      await workplace.discard(draft)
+      await backend.discard(draft)
       throw new Cancelled(`${piece.name} was cancelled`)
     } finally {
       await this.workers.close()
@@ -149,7 +149,7 @@ class JobMaster {
         [draftPart(index, made!.attempt), partName(index), this.sizes.get(made!.attempt)] as const,
     )
     try {
-      await this.context.workplace.publish(draft, this.spec.output, parts)
+      await this.context.backend.publish(draft, this.spec.output, parts)
     } catch (error) {
       this.workItem.check()
       this.plan.problem = this.writeErrorText(error)
@@ -159,7 +159,7 @@ class JobMaster {
   /** Fails early: an output that cannot be written now could not be written later either. */
   private async beginOutput(draft: string): Promise<void> {
     try {
-      await this.context.workplace.beginOutput(draft)
+      await this.context.backend.beginOutput(draft)
     } catch (error) {
       this.workItem.check()
       this.plan.problem = this.writeErrorText(error)
@@ -188,11 +188,11 @@ class JobMaster {
       const woken = new Promise<void>(resolve => {
         this.wake = resolve
       })
-      for (const name of workers.reconcile(() => this.wake())) plan.gone(name)
+      for (const name of workers.reconcile(() => this.wake())) plan.onWorkerLost(name)
       const seats = workers.available
       // Also check the workers whose outputs a former master recorded.
       for (const { made } of plan.maps)
-        if (made !== null && workers.isKnown && !workers.has(made.worker)) plan.gone(made.worker)
+        if (made !== null && workers.hasView && !workers.has(made.worker)) plan.onWorkerLost(made.worker)
       for (const attempt of plan.hung(this.nowMs)) {
         const reason = `no progress for ${this.spec.timeoutMs / 1_000} s at ${attempt.worker.name}`
         const report = this.reports.get(attempt)
@@ -213,7 +213,7 @@ class JobMaster {
     const { task, worker } = attempt
     let order = this.runRequestFor(attempt)
     const reason = attempt.isBackup ? ' too, since it is slow' : task.failures > 0 ? ', to run it again' : ''
-    this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${reason}`, { is: 'placed' }))
+    this.watcher?.mark(attemptMark(order, `places TASK on ${worker.name}${reason}`, { name: 'placed' }))
     while (task.running.has(attempt) && !piece.signal.aborted) {
       let report: AttemptReport
       try {
@@ -274,7 +274,7 @@ class JobMaster {
           key: this.workItem.name,
         })
         const { made } = plan.maps[index]!
-        if (made !== null) plan.missing(index, made.attempt)
+        if (made !== null) plan.onOutputMissing(index, made.attempt)
       }
     } else if (report.state === AttemptState.REFUSED) {
       plan.onLost(attempt)
@@ -315,7 +315,7 @@ class JobMaster {
       ),
     )
     // In a map task, a failing key comes from combine and stems from several lines, so no line can be skipped for it.
-    this.plan.failed(attempt, problem, bad?.isKey === isMap ? null : bad)
+    this.plan.onFailed(attempt, problem, bad?.isKey === isMap ? null : bad)
   }
 
   private stop({ name, worker }: TaskAttempt): void {

@@ -12,7 +12,7 @@ export interface TaskAttempt {
   readonly name: string
   readonly task: Task
   readonly worker: WorkerSlot
-  readonly beganMs: number
+  readonly startedMs: number
   readonly isBackup: boolean
   /** Whether this is the task's last allowed attempt. */
   readonly isLast: boolean
@@ -27,7 +27,7 @@ export interface Task {
   readonly running: Set<TaskAttempt>
   failures: number
   /** Workers on which the task failed. It waits for a different worker, if there is one. */
-  readonly failedAt: Set<string>
+  readonly failedWorkers: Set<string>
   /** Workers that could not run the task because of their own problems, and how often each. */
   readonly troubles: Map<string, number>
   /** The worker that ran this task for a former master, and may still be running it. */
@@ -57,7 +57,7 @@ const createTasks = (isMap: boolean, count: number, outputs: readonly Made[]): T
     index,
     running: new Set<TaskAttempt>(),
     failures: 0,
-    failedAt: new Set<string>(),
+    failedWorkers: new Set<string>(),
     troubles: new Map<string, number>(),
     before: '',
     made: outputs[index] === undefined || outputs[index].attempt === '' ? null : outputs[index],
@@ -76,7 +76,7 @@ export class JobPlan {
   /** Why the job cannot be done. */
   problem: string | null = null
   backups = 0
-  again = 0
+  reruns = 0
   private readonly limits: PlanLimits
   private readonly number: bigint
   private readonly durationsMs: { readonly map: number[]; readonly reduce: number[] } = {
@@ -130,7 +130,7 @@ export class JobPlan {
     const give = (task: Task, isBackup: boolean): void => {
       const busy = new Set([...task.running].map(({ worker }) => worker.name))
       const healthy = preferring(workers, ({ name }) => !task.troubles.has(name))
-      const [worker] = preferring(healthy, ({ name }) => !task.failedAt.has(name))
+      const [worker] = preferring(healthy, ({ name }) => !task.failedWorkers.has(name))
         .filter(({ name }) => free.get(name)! > 0 && !busy.has(name))
         .sort(
           (a, b) =>
@@ -143,7 +143,7 @@ export class JobPlan {
         name: `${this.number}-${++this.count}`,
         task,
         worker,
-        beganMs: nowMs,
+        startedMs: nowMs,
         isBackup,
         isLast: task.failures === this.limits.tries - 1,
         progress: 0,
@@ -156,8 +156,8 @@ export class JobPlan {
     for (const task of tasks) if (task.made === null && task.running.size === 0) give(task, false)
     for (const task of tasks) {
       const [only, ...others] = task.running
-      if (task.made !== null || only === undefined || others.length > 0 || only.beganMs === nowMs) continue
-      if (nowMs - only.beganMs < this.slowMs(task.isMap)) continue
+      if (task.made !== null || only === undefined || others.length > 0 || only.startedMs === nowMs) continue
+      if (nowMs - only.startedMs < this.slowMs(task.isMap)) continue
       const before = started.length
       give(task, true)
       this.backups += started.length - before
@@ -191,7 +191,7 @@ export class JobPlan {
     task.running.delete(attempt)
     if (task.made !== null) return null
     task.made = { attempt: name, worker: worker.name, address: worker.address }
-    ;(task.isMap ? this.durationsMs.map : this.durationsMs.reduce).push(nowMs - attempt.beganMs)
+    ;(task.isMap ? this.durationsMs.map : this.durationsMs.reduce).push(nowMs - attempt.startedMs)
     return [...task.running]
   }
 
@@ -210,12 +210,12 @@ export class JobPlan {
   }
 
   /** @param bad - the record at which it failed, if that is known */
-  failed(attempt: TaskAttempt, problem: string, bad: BadRecord | null): void {
+  onFailed(attempt: TaskAttempt, problem: string, bad: BadRecord | null): void {
     const { task, worker } = attempt
     task.running.delete(attempt)
     if (task.made !== null) return
     task.failures++
-    task.failedAt.add(worker.name)
+    task.failedWorkers.add(worker.name)
     if (task.failures < this.limits.tries) return
     if (bad !== null && this.skipped.length < this.limits.skips) {
       this.skipped.push(bad)
@@ -226,18 +226,18 @@ export class JobPlan {
   }
 
   /** Handles the loss of a worker, and with it the output of its map tasks. */
-  gone(worker: string): void {
+  onWorkerLost(worker: string): void {
     for (const attempt of this.running) if (attempt.worker.name === worker) this.onLost(attempt)
     if (this.reduces.length === 0 || this.isDone) return
     for (const task of this.maps)
-      if (task.made?.worker === worker) this.missing(task.index, task.made.attempt)
+      if (task.made?.worker === worker) this.onOutputMissing(task.index, task.made.attempt)
   }
 
   /** The output of a map task cannot be read: the task runs again. */
-  missing(index: number, attempt: string): void {
+  onOutputMissing(index: number, attempt: string): void {
     const task = this.maps[index]
     if (task === undefined || task.made?.attempt !== attempt) return
     task.made = null
-    this.again++
+    this.reruns++
   }
 }

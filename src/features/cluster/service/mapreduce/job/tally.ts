@@ -33,7 +33,7 @@ export class Tally {
     if (this.problems.length > PROBLEMS) this.problems.shift()
   }
 
-  progress({ maps, running, backups, again }: JobPlan): JobProgress {
+  progress({ maps, running, backups, reruns }: JobPlan): JobProgress {
     const sums = Array.from({ length: this.reduces }, () => 0)
     for (const parts of this.parts.values()) for (const [part, size] of parts.entries()) sums[part]! += size
     const largestBytes = Math.max(0, ...sums)
@@ -49,7 +49,7 @@ export class Tally {
       total: this.total,
       running: running.length,
       backups,
-      again,
+      again: reruns,
       largest: Math.max(0, sums.indexOf(largestBytes)),
       largestBytes,
       shuffledBytes: sums.reduce((sum, size) => sum + size, 0),

@@ -24,8 +24,8 @@ interface WorkerEntry {
   readonly timeout: ReplyTimeout
   /** The worker's task slots; 0 until it has answered. */
   slots: number
-  restsUntilMs: number
-  isAsked: boolean
+  backoffUntilMs: number
+  isQuerying: boolean
 }
 
 export class Workers {
@@ -41,7 +41,7 @@ export class Workers {
   }
 
   /** Whether the cluster's membership is known. */
-  get isKnown(): boolean {
+  get hasView(): boolean {
     return this.context.member.view !== null
   }
 
@@ -52,7 +52,7 @@ export class Workers {
   get available(): WorkerSlot[] {
     const now = this.nowMs
     return [...this.entries]
-      .filter(([, { slots, restsUntilMs }]) => slots > 0 && restsUntilMs <= now)
+      .filter(([, { slots, backoffUntilMs }]) => slots > 0 && backoffUntilMs <= now)
       .map(([name, { address, slots }]) => ({ name, address, slots }))
   }
 
@@ -78,29 +78,29 @@ export class Workers {
       if (worker === undefined) {
         const rpc = RpcClient.connect(host, { address, port, ...WORKER_CLIENT })
         const timeout = new ReplyTimeout(host.runtime)
-        worker = { incarnation, address, rpc, timeout, slots: 0, restsUntilMs: 0, isAsked: false }
+        worker = { incarnation, address, rpc, timeout, slots: 0, backoffUntilMs: 0, isQuerying: false }
         this.entries.set(name, worker)
       }
-      if (worker.slots === 0 && !worker.isAsked && worker.restsUntilMs <= this.nowMs)
+      if (worker.slots === 0 && !worker.isQuerying && worker.backoffUntilMs <= this.nowMs)
         void this.querySlots(worker).then(onReply)
     }
     return departed
   }
 
   private async querySlots(worker: WorkerEntry): Promise<void> {
-    worker.isAsked = true
+    worker.isQuerying = true
     try {
       worker.slots = await callWorker(worker, (api, options) => api.hello(options))
     } catch {
       // The member may not be a MapReduce worker at all.
-      worker.restsUntilMs = this.nowMs + BACKOFF_MS
+      worker.backoffUntilMs = this.nowMs + BACKOFF_MS
     }
-    worker.isAsked = false
+    worker.isQuerying = false
   }
 
   backOff(name: string): void {
     const worker = this.entries.get(name)
-    if (worker !== undefined) worker.restsUntilMs = this.nowMs + BACKOFF_MS
+    if (worker !== undefined) worker.backoffUntilMs = this.nowMs + BACKOFF_MS
   }
 
   async run(name: string, order: RunRequest): Promise<AttemptReport> {

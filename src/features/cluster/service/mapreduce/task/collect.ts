@@ -34,7 +34,7 @@ export function makeEmit(
 
 interface Cell {
   value: FoldNumber
-  times: number
+  count: number
 }
 
 /** Combines records as they are emitted, so that each key is stored only once. */
@@ -88,9 +88,9 @@ export class FoldCollector implements Collector {
     if (cell === undefined) {
       checkKey(key)
       this.spillIfFull()
-      this.cells.set(key, { value, times: 1 })
+      this.cells.set(key, { value, count: 1 })
     } else {
-      cell.times++
+      cell.count++
       cell.value = foldTwo(this.fold, cell.value, value)
     }
   }
@@ -99,9 +99,9 @@ export class FoldCollector implements Collector {
     const { table, cells, partitions, runs } = this
     // Values that the table would round become runs of their own.
     let long: Records | null = null
-    for (const [key, { value, times }] of cells) {
+    for (const [key, { value, count }] of cells) {
       const bytes = encode(key)
-      if (typeof value === 'number') table.add(bytes, 0, bytes.length, value, times)
+      if (typeof value === 'number') table.add(bytes, 0, bytes.length, value, count)
       else (long ??= new Records(partitions)).add(bytes, value)
     }
     if (long !== null) writeRecords(long, runs)

@@ -186,7 +186,7 @@ export class AcmeOrdering {
   }
 
   private hasProved({ id }: AccountRecord, names: readonly string[]): boolean {
-    const all = this.orders.of(id, this.issuer.setup.wallMs()).flatMap(order => order.authorizations)
+    const all = this.orders.forAccount(id, this.issuer.setup.wallMs()).flatMap(order => order.authorizations)
     return (
       names.length > 0 && names.every(name => all.some(one => one.name === name && one.status === 'valid'))
     )

@@ -85,7 +85,7 @@ export class AcmeOrders {
   private readonly orders = new Map<string, AcmeOrder>()
 
   add(wanted: Pick<AcmeOrder, 'account' | 'isOfNode' | 'authorizations'>, nowMs: number): AcmeOrder {
-    const own = this.of(wanted.account, nowMs)
+    const own = this.forAccount(wanted.account, nowMs)
     if (own.length >= ORDERS_PER_ACCOUNT_MAX) this.orders.delete(own[0]!.id)
     if (this.orders.size >= ORDERS_MAX) {
       const all = [...this.orders.values()]
@@ -101,7 +101,7 @@ export class AcmeOrders {
     return this.orders.get(id) ?? null
   }
 
-  of(account: string, nowMs: number): AcmeOrder[] {
+  forAccount(account: string, nowMs: number): AcmeOrder[] {
     this.expire(nowMs)
     return [...this.orders.values()].filter(order => order.account === account)
   }

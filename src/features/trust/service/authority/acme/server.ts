@@ -165,7 +165,7 @@ export class AcmeServer {
     if ((resource === 'account' || resource === 'orders') && id !== account.id)
       throw new AcmeProblem('unauthorized', 'the request is signed by another account')
     if (resource === 'orders') {
-      const open = ordering.orders.of(id, nowMs).filter(order => orderStatus(order) !== 'invalid')
+      const open = ordering.orders.forAccount(id, nowMs).filter(order => orderStatus(order) !== 'invalid')
       return json(200, { orders: open.map(orderUrl) })
     }
     if (resource === 'account' || resource === 'key-change') {

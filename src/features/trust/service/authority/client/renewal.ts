@@ -65,7 +65,7 @@ export interface RegisteredChain {
 interface WaitingCertificate {
   readonly chain: readonly Certificate[]
   /** The key that it is to replace. */
-  readonly follows: CertifiedKey
+  readonly replaces: CertifiedKey
   /** Monotonic time of the last order, and the lead of the authority's clock over the node's at that time, in ms. */
   readonly orderedMs: number
   readonly skewMs: number
@@ -148,7 +148,7 @@ export class Renewal {
     const [own, current] = [credentials.own!, holder.chain[0]!]
     const isDue = succession.isDue(current, this.clocks)
     // The files may have been replaced by hand, or a clock may have been set.
-    if (!isDue || this.waiting?.follows !== own) this.waiting = null
+    if (!isDue || this.waiting?.replaces !== own) this.waiting = null
     // Before the order too, so that an authority that is down does not hold up the certificate that waits.
     this.installIfReady()
     if (credentials.own === own && isDue && this.needsOrder(current)) await this.order(own, holder)
@@ -181,7 +181,7 @@ export class Renewal {
     const { waiting, rotation: succession, clocks } = this
     const keeps = waiting !== null && succession.isSooner(current, waiting.chain[0]!, ordered[0]!, clocks)
     const chain = keeps ? waiting.chain : ordered
-    this.waiting = { chain, follows: own, orderedMs: this.monotonicMs, skewMs: this.skewMs }
+    this.waiting = { chain, replaces: own, orderedMs: this.monotonicMs, skewMs: this.skewMs }
     const { fromMs, untilMs } = chain[0]!
     if (waiting === null && !succession.isGood(current, chain[0]!, clocks))
       this.runtime.event(
@@ -193,7 +193,7 @@ export class Renewal {
 
   private installIfReady(): void {
     const { waiting, holder, credentials } = this
-    if (waiting === null || waiting.follows !== credentials.own) return
+    if (waiting === null || waiting.replaces !== credentials.own) return
     const { chain } = waiting
     if (!this.rotation.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return
     this.waiting = null
