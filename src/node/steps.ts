@@ -37,7 +37,7 @@ export interface NodeOptions {
 /** Not for programs. */
 export interface StartHooks<Node> {
   /** For the thread of a further processor: joins its node to the first. */
-  readonly joinFirst?: (node: Node) => Promise<void>
+  readonly follows?: (node: Node) => Promise<void>
   /** Called before the node has links, modules or services, so that a watch sees its whole start. */
   readonly onCreated?: ((node: Node) => void) | undefined
   /** For a guest's node: the device of its link, set up already, and a call before the first packet is read. */

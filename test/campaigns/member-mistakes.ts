@@ -61,8 +61,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'the next owner has the number of the one before',
     file: 'src/distributed/cluster/work.ts',
-    right: 'now: { owner: to, number: cluster.revision, next: 0n, isOver: false }',
-    wrong: 'now: { owner: to, number: before.number, next: 0n, isOver: false }',
+    right: 'after: { owner: to, number: cluster.revision, next: 0n, isOver: false }',
+    wrong: 'after: { owner: to, number: before.number, next: 0n, isOver: false }',
   },
   {
     name: 'after a pause of its watch a member reads all anew, and misses views',

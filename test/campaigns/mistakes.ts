@@ -88,7 +88,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'what is prepared locks nothing',
     file: 'src/distributed/store/state/state.ts',
-    right: 'this.locks.add(name, accessOf(prepare.change.txn))',
+    right: 'this.locks.add(name, txnAccess(prepare.change.txn))',
     wrong: '',
     faults: [],
   },

@@ -1,4 +1,4 @@
-import { namesOf } from '../../src/features/boot/service/boot-files.ts'
+import { safePathSegments } from '../../src/features/boot/service/boot-files.ts'
 import { emitServerMessage, readClientMessage } from '../../src/features/boot/service/dhcp-message.ts'
 import { replyTo } from '../../src/features/boot/service/dhcp-replies.ts'
 import { SubnetLeases } from '../../src/features/boot/service/leases.ts'
@@ -54,7 +54,7 @@ function tftp(input: Uint8Array): string {
   assert(blockBytes >= 8 && blockBytes <= 8_968, 'the block does not fit the link')
   assert(windowBlocks >= 1 && windowBlocks * blockBytes <= WINDOW_BYTES_MAX, 'the window is out of range')
   assert(timeoutSeconds >= 1 && timeoutSeconds <= 255, 'the timeout is out of range')
-  const names = namesOf(message.path)
+  const names = safePathSegments(message.path)
   assert(!/\/\.|\\/.test(`/${names?.join('/')}`), 'the path is hidden, or leaves the folder')
   return `${names?.length} ${message.options.size}`
 }

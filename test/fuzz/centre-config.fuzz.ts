@@ -9,7 +9,7 @@ import {
   documentSchema,
   parseOrThrow,
 } from '../../src/features/centre/service/config/document.ts'
-import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
+import { buildNodeFile, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
 import { ConfigResolver } from '../../src/features/centre/service/config/resolver.ts'
 import { isSame, valueAt } from '../../src/features/centre/service/config/tree.ts'
 import { assert, StackError } from '../../src/stack/base/errors.ts'
@@ -48,7 +48,7 @@ function run(input: Uint8Array): string {
   assert(isSame(applyEditsStrictly(BEFORE, edits), config), 'the edits give another document')
   assert(isSame(applyEditsStrictly(config, invertEdits(edits)), BEFORE), 'the undo gives another document')
   const node = { name: 'n1', groups: [], report: { labels: { site: 'x' } } }
-  const file = nodeFileOf(FEATURES, OWN, new ConfigResolver(config, true).valuesOf(node))
+  const file = buildNodeFile(FEATURES, OWN, new ConfigResolver(config, true).valuesOf(node))
   assert(
     OWN_KEYS.every(path => isSame(valueAt(file, path), valueAt(OWN, path))),
     'a key of the own file has changed',

@@ -10,7 +10,7 @@ import type { Model, Move } from '../../src/distributed/campaign/explore.ts'
 import * as core from '../../src/distributed/lecture/election/election.ts'
 import { createRule } from '../../src/distributed/lecture/election/rules.ts'
 import {
-  allOf,
+  allSites,
   type Envelope,
   has,
   type SiteSet,
@@ -201,7 +201,7 @@ const NUMBERS_MAX = 65_536
 
 /** Nobody has to say whom it hears. What is left of a round that a member does not need any more goes. */
 function simple(member: core.ElectionMember): core.ElectionMember {
-  const everybody = allOf(member.count)
+  const everybody = allSites(member.count)
   const { kept } = member
   const isDecided = kept.winner !== null
   return {
@@ -219,7 +219,7 @@ function simple(member: core.ElectionMember): core.ElectionMember {
 function nominate(member: core.ElectionMember): SiteStep<core.ElectionMember, core.ElectionMessage> {
   const { self, count, nominee, kept, isResting } = member
   if (isResting) return { site: member, sendAfterSync: [] }
-  const everybody = allOf(count)
+  const everybody = allSites(count)
   const message = {
     ...{ kind: 'nominate' as const, round: kept.round, nominee, hears: everybody, isFinished: false },
   }
@@ -278,7 +278,7 @@ export function undecided(members: readonly core.ElectionMember[], connected: Si
   for (const at of waits()) if (now[at]!.kept.round === 0) now[at] = core.enter(now[at]!, begun)
   // In the round that they were in when they started again they nominate nobody; the next one ends the election.
   const patient = [core.rebroadcast, core.rebroadcast, core.rebroadcast, core.judgeElection]
-  for (const act of [...patient, core.giveUp, ...patient, core.rebroadcast])
+  for (const act of [...patient, core.abandonRound, ...patient, core.rebroadcast])
     for (const at of waits()) {
       take(at, act(now[at]!))
       for (let envelope = flying.shift(); envelope !== undefined; envelope = flying.shift())

@@ -3,7 +3,13 @@
 import { describe, expect, it } from 'vitest'
 import { type Exploration, explore } from '../../src/distributed/campaign/explore.ts'
 import * as core from '../../src/distributed/lecture/election/election.ts'
-import { allOf, type SiteSet, setOf, siteCount, sitesOf } from '../../src/distributed/store/commit/sites.ts'
+import {
+  allSites,
+  type SiteSet,
+  setOf,
+  siteCount,
+  sitesOf,
+} from '../../src/distributed/store/commit/sites.ts'
 import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './election-model.ts'
 
 /** Looks at every state, and from each lets every majority go on alone. */
@@ -31,12 +37,12 @@ function runs(count: number, limits: ElectionLimits): Exploration {
   })
 }
 
-const ALONE = { rounds: 3, crashes: allOf(3), isAlone: true }
+const ALONE = { rounds: 3, crashes: allSites(3), isAlone: true }
 
 describe('lecture/election: every run', () => {
   it.each([
-    [2, { rounds: 3, crashes: allOf(3) }],
-    [3, { rounds: 1, crashes: allOf(3) }],
+    [2, { rounds: 3, crashes: allSites(3) }],
+    [3, { rounds: 1, crashes: allSites(3) }],
     [3, { rounds: 2, crashes: 0 }],
     [3, ALONE],
     [3, { rounds: 4, crashes: 0, isAlone: true }],
@@ -46,7 +52,7 @@ describe('lecture/election: every run', () => {
 
   it('messages that the model leaves out change nothing', () => {
     const kept = (keepsAll: boolean): Set<string> => {
-      const model = new ElectionRuns(3, { rounds: 1, crashes: allOf(3), keepsAll })
+      const model = new ElectionRuns(3, { rounds: 1, crashes: allSites(3), keepsAll })
       const found = new Set<string>()
       explore(model, world => {
         found.add(JSON.stringify(model.at(world).map(member => member.kept)))
@@ -59,7 +65,7 @@ describe('lecture/election: every run', () => {
 
   it('one of two members elects nobody', () => {
     const model = new ElectionRuns(2, { rounds: 1, crashes: 0 })
-    const { problem } = explore(model, world => undecided(model.at(world), allOf(1)))
+    const { problem } = explore(model, world => undecided(model.at(world), allSites(1)))
     expect(problem).toBe('A cannot decide while A are connected')
   })
 

@@ -54,7 +54,7 @@ describe.skipIf(reason !== '')(titleWithSkipReason('the copies that remain', rea
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
-    profiler = new CopyProfiler({ minBytes: 1_024 })
+    profiler = new CopyProfiler({ shortestBytes: 1_024 })
     const settings = JSON.stringify({ directory, key: KEY, cert: CERTIFICATE })
     program = fork(new URL('remaining-copies-program.mjs', import.meta.url), [settings], {
       env: profiler.environment(process.env),

@@ -15,7 +15,7 @@ const [BEGIN, END] = [
 
 it('docs/internals/distributed.md has the cases of a journal (UPDATE=1 writes them)', () => {
   const rows = Object.entries(RECOVERY_CASES).map(
-    ([id, { condition, outcome, action }]) => `| ${id} | ${condition} | ${outcome} | ${action} |\n`,
+    ([id, { found, outcome, done }]) => `| ${id} | ${found} | ${outcome} | ${done} |\n`,
   )
   const table = `| Case | Condition | The store | Reason or action |\n| --- | --- | --- | --- |\n${rows.join('')}`
   const page = readFileSync(FILE, 'utf8')

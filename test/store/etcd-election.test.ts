@@ -1,7 +1,7 @@
 // @module-tag short
 /** A store that is kept in etcd, while etcd elects a leader. A follower loses what it forwards to a dead leader. */
 import { expect, it } from 'vitest'
-import { answers } from '../../src/distributed/grpc/exchange.ts'
+import { unaryHandler } from '../../src/distributed/grpc/exchange.ts'
 import { GrpcServer } from '../../src/distributed/grpc/server.ts'
 import { GrpcError } from '../../src/distributed/grpc/status.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
@@ -27,7 +27,7 @@ it.each<[string, ('fails' | 'lost' | number)[]]>([
       services: { store: 'etcd://127.0.0.1:2379' },
     }),
   )
-  const compact = answers(kvMethods.compact, async () => {
+  const compact = unaryHandler(kvMethods.compact, async () => {
     const fate = fates.shift()!
     if (fate === 'fails') throw new GrpcError('UNAVAILABLE', 'etcdserver: leader changed')
     await (fate === 'lost' ? new Promise(() => {}) : world.delay(fate))

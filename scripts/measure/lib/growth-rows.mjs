@@ -315,7 +315,7 @@ export const ROWS = [
     10,
   ),
   row('prepared transactions', 'check a change against their locks', 10_000, async size => {
-    const { Locks, accessOf } = await load('src/distributed/store/state/locks.ts')
+    const { Locks, txnAccess } = await load('src/distributed/store/state/locks.ts')
     const { OperationKind } = await load('src/distributed/store/protocol/store-types.ts')
     const put = (/** @type {string} */ key) => ({
       compares: [],
@@ -323,7 +323,7 @@ export const ROWS = [
       failure: [],
     })
     const locks = new Locks()
-    times(size, i => locks.add(`t${i}`, accessOf(put(`k/${i}`))))
+    times(size, i => locks.add(`t${i}`, txnAccess(put(`k/${i}`))))
     return i => locks.conflictsWith(put(`k/${spread(i, size)}/other`))
   }),
 ]

@@ -98,7 +98,7 @@ function choose() {
 async function measure(chosen, step) {
   if (chosen.length === 0) return say('nothing is left to measure')
   const begun = performance.now()
-  const since = (/** @type {number} */ start) => bench.timeText(performance.now() - start)
+  const since = (/** @type {number} */ start) => bench.formatDuration(performance.now() - start)
   say('installing the package')
   const measuring = { source: digestSource(), putnext: installBench('.'), signal: interruption() }
   let waitedMs = 0

@@ -16,7 +16,7 @@ import {
 import type { ClusterKeys } from './names.ts'
 
 /** A registered member, whether or not it is in the view (the current list of admitted members). */
-export interface Present extends Presence {
+export interface RegisteredMember extends Presence {
   readonly name: string
   /** Unique id of this membership. It is never reused, even when the same member rejoins. */
   readonly incarnation: bigint
@@ -45,7 +45,7 @@ export class Cluster {
   /** Whether the store no longer has {@link view}, so that its master must write it again. */
   isViewOverwritten = false
   /** Registered members by name. */
-  readonly registered = new Map<string, Present>()
+  readonly registered = new Map<string, RegisteredMember>()
   /** Pieces of work by GROUP/NAME. */
   readonly pieces = new Map<string, PieceRecord>()
   readonly drops = new Map<string, DropCount & { readonly revision: bigint }>()
@@ -67,12 +67,12 @@ export class Cluster {
   }
 
   /** Whether a member's heartbeats are missing. It may be healthy but partitioned, so it keeps its work. */
-  isSuspect({ name }: Present): boolean {
+  isSuspect({ name }: RegisteredMember): boolean {
     return !this.pulses.has(name)
   }
 
   /** @returns null if this incarnation is gone */
-  find(incarnation: bigint): Present | null {
+  find(incarnation: bigint): RegisteredMember | null {
     for (const member of this.registered.values()) if (member.incarnation === incarnation) return member
     return null
   }

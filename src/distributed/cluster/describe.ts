@@ -1,5 +1,5 @@
 /** Describes a cluster for display and JSON output. */
-import type { Cluster, Present } from './cluster.ts'
+import type { Cluster, RegisteredMember } from './cluster.ts'
 import { slowMembers } from './health.ts'
 
 export interface MemberReport {
@@ -40,9 +40,9 @@ export function describeCluster(cluster: Cluster): ClusterReport {
   for (const [name, { owner }] of [...pieces].sort(([a], [b]) => (a < b ? -1 : 1)))
     if (!names.has(owner)) waiting.push(name)
     else if (!work.get(owner)?.push(name)) work.set(owner, [name])
-  const memberFaults = ({ incarnation }: Present): string[] =>
+  const memberFaults = ({ incarnation }: RegisteredMember): string[] =>
     [...cluster.troubles.values()].filter(one => one.incarnation === `${incarnation}`).map(({ text }) => text)
-  const memberFlags = (member: Present): string[] => [
+  const memberFlags = (member: RegisteredMember): string[] => [
     ...(member.incarnation === view?.master ? ['master'] : []),
     ...(inside.has(member.incarnation) ? [] : ['outside']),
     ...(cluster.isSuspect(member) ? ['silent'] : []),

@@ -1,5 +1,5 @@
 /** Detects slow but live members by their heartbeat latency. */
-import type { Cluster, Present } from './cluster.ts'
+import type { Cluster, RegisteredMember } from './cluster.ts'
 
 /** A member is slow only if its latency is this many times that of the median member. */
 const SLOW_FACTOR = 4
@@ -50,7 +50,7 @@ export function slowMembers({ registered: present }: Cluster): ReadonlySet<bigin
   const known = [...present.values()].filter(({ latencyUs }) => latencyUs > 0)
   const sorted = known.map(({ latencyUs }) => latencyUs).sort((a, b) => a - b)
   const middle = sorted[(sorted.length - 1) >> 1] ?? 0
-  const isSlow = ({ latencyUs, heartbeatMs }: Present): boolean =>
+  const isSlow = ({ latencyUs, heartbeatMs }: RegisteredMember): boolean =>
     latencyUs >= Math.max(middle * SLOW_FACTOR, heartbeatMs * 1_000 * SLOW_FRACTION)
   return new Set(known.filter(isSlow).map(({ incarnation }) => incarnation))
 }

@@ -1,5 +1,5 @@
 /** Computes the next view (member list and master) from the store's data. */
-import type { Cluster, Present } from './cluster.ts'
+import type { Cluster, RegisteredMember } from './cluster.ts'
 import { slowMembers } from './health.ts'
 import { type Delegate, MEMBERS, type Seat, type View } from './member-types.ts'
 
@@ -7,7 +7,7 @@ import { type Delegate, MEMBERS, type Seat, type View } from './member-types.ts'
 export const DROPS_MAX = 3
 
 /** Present members that may take part: those already admitted, and newcomers that are not flapping. */
-function admittedMembers(cluster: Cluster): Present[] {
+function admittedMembers(cluster: Cluster): RegisteredMember[] {
   const before = new Set(cluster.view?.members.map(({ incarnation }) => incarnation))
   const registered = [...cluster.registered.values()].sort(byIncarnation)
   const inside = registered.filter(({ incarnation }) => before.has(incarnation))
@@ -26,9 +26,9 @@ export const hasMaster = (cluster: Cluster): boolean =>
   cluster.view !== null && cluster.find(cluster.view.master) !== null
 
 /** Candidates for master, the best first. The same on all members that see the same state. */
-export function successors(cluster: Cluster): readonly Present[] {
+export function successors(cluster: Cluster): readonly RegisteredMember[] {
   const slow = slowMembers(cluster)
-  const penalty = (member: Present): number =>
+  const penalty = (member: RegisteredMember): number =>
     (member.isLeaving ? 4 : 0) + (cluster.isSuspect(member) ? 2 : 0) + (slow.has(member.incarnation) ? 1 : 0)
   return admittedMembers(cluster).sort((a, b) => penalty(a) - penalty(b) || byIncarnation(a, b))
 }
@@ -52,7 +52,7 @@ export function nextView(cluster: Cluster, self: bigint): View | null {
 }
 
 /** A master that is leaving or slow hands over to a better candidate. */
-function nextMaster(cluster: Cluster, master: Present): bigint {
+function nextMaster(cluster: Cluster, master: RegisteredMember): bigint {
   const isPoor = master.isLeaving || slowMembers(cluster).has(master.incarnation)
   const [best] = successors(cluster)
   return isPoor && best !== undefined && !best.isLeaving && !cluster.isSuspect(best)
@@ -70,4 +70,5 @@ export function withDelegate(view: View, group: string, member: bigint | null): 
 const isSameSeats = (before: readonly Seat[], now: readonly Seat[]): boolean =>
   before.length === now.length && before.every(({ incarnation }, at) => incarnation === now[at]!.incarnation)
 
-const byIncarnation = (a: Present, b: Present): number => (a.incarnation < b.incarnation ? -1 : 1)
+const byIncarnation = (a: RegisteredMember, b: RegisteredMember): number =>
+  a.incarnation < b.incarnation ? -1 : 1

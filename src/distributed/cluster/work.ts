@@ -1,6 +1,6 @@
 /** Computes from the store's state which pieces of work a master or its delegate must reassign. */
 import type { Assigned, AssignmentRule, Taker } from './assign.ts'
-import type { Cluster, PieceRecord, Present } from './cluster.ts'
+import type { Cluster, PieceRecord, RegisteredMember } from './cluster.ts'
 import { slowMembers } from './health.ts'
 import type { PieceAssignment, View } from './member-types.ts'
 
@@ -43,7 +43,7 @@ function eligibleAssignees(
   cluster: Cluster,
   { members }: View,
   group: string,
-  registered: ReadonlyMap<bigint, Present>,
+  registered: ReadonlyMap<bigint, RegisteredMember>,
   slow: ReadonlySet<bigint>,
 ): Taker[] {
   const assignees: Taker[] = []
@@ -62,7 +62,7 @@ function eligibleAssignees(
 function planGroupChanges(
   cluster: Cluster,
   pieces: readonly PieceRecord[],
-  registered: ReadonlyMap<bigint, Present>,
+  registered: ReadonlyMap<bigint, RegisteredMember>,
   assignees: readonly Taker[],
   rule: AssignmentRule,
 ): PieceChange[] {

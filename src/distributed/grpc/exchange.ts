@@ -68,7 +68,7 @@ export type MethodHandler =
 
 type HandlerResult<A> = Partial<A> | Promise<Partial<A>>
 
-export const answers = <Q, A>(
+export const unaryHandler = <Q, A>(
   method: GrpcMethod<Q, A>,
   answer: (request: Q, context: CallContext) => HandlerResult<A>,
 ): MethodHandler => ({ kind: 'one', method, answer }) as MethodHandler

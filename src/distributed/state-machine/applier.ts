@@ -26,7 +26,12 @@ import { StackError } from '../../stack/base/errors.ts'
 import { type Clock, ManualClock } from '../../stack/base/time.ts'
 import { EXPIRED, hasReturned, refusalReply, unknownReply } from './calls.ts'
 import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
-import { type ComparisonProgress, type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
+import {
+  type ComparisonProgress,
+  computeVerdict,
+  type SavedComparison,
+  StateComparison,
+} from './comparison.ts'
 import type { StateMachine } from './definition.ts'
 import {
   type CallBatch,
@@ -424,7 +429,7 @@ export class Applier {
 
   /** @returns null if too few members have reported, and they agree */
   verdictEntry(reports: readonly Uint8Array[], voterCount: number): Uint8Array | null {
-    const verdict = verdictOf(reports, voterCount)
+    const verdict = computeVerdict(reports, voterCount)
     return verdict && encodeVerdict(verdict)
   }
 

@@ -74,7 +74,7 @@ const isDigest = (state: number): boolean => state !== NOT_DIGESTED && state !==
 const bytesEqual = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 /** @returns null if the reports agree, but are too few */
-export function verdictOf(reports: readonly Uint8Array[], voterCount: number): StateVerdict | null {
+export function computeVerdict(reports: readonly Uint8Array[], voterCount: number): StateVerdict | null {
   const [first] = reports
   if (first === undefined) return null
   const checkpoint = reportIndex(first)

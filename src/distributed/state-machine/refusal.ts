@@ -40,7 +40,7 @@ const REFUSALS = {
 
 export type MachineReason = keyof typeof REFUSALS
 
-export function errorOf({ reason, detail, mayHaveRun }: MachineRefusal): StackError {
+export function refusalToError({ reason, detail, mayHaveRun }: MachineRefusal): StackError {
   const [code, text] = Object.hasOwn(REFUSALS, reason)
     ? REFUSALS[reason as MachineReason]
     : (['ERR_PROTOCOL', reason] as const)

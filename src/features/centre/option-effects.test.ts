@@ -8,7 +8,7 @@ import { declaredServices } from '../../node/config/services.ts'
 import { LAZY_MODULES } from '../../node/modules/builtin-modules.ts'
 import { optionsWith, withoutSecrets } from '../../node/services/option-effects.ts'
 import { isDriver } from '../../stack/streams/module.ts'
-import { nodeFileOf, OWN_KEYS } from './service/config/node-file.ts'
+import { buildNodeFile, OWN_KEYS } from './service/config/node-file.ts'
 import type { TreePath } from './service/config/tree.ts'
 
 interface Form {
@@ -93,7 +93,7 @@ describe('a node with modules.trusted', () => {
   const unsigned = { version: 1, name: 'n1', trust, links: [link], cluster: { name: 'a' } }
   const own = { ...unsigned, modules: { trusted: ['k'] } }
   const configOf = (file: object, values: object = {}) =>
-    checkNodeConfig(nodeFileOf(FEATURES, { ...file }, { values: { ...values }, local: [] }))
+    checkNodeConfig(buildNodeFile(FEATURES, { ...file }, { values: { ...values }, local: [] }))
   const directory = '/etc'
 
   it.each([
@@ -130,7 +130,7 @@ describe('a node with modules.trusted', () => {
       { trust: { allow: { store: ['node:c1'], jobs: ['node:c1'], centre: ['node:c1'] } } },
     ]) {
       expect(configOf(working, values)).toEqual(configOf(working))
-      expect(nodeFileOf(FEATURES, idle, { values, local: [] })).not.toEqual(idle)
+      expect(buildNodeFile(FEATURES, idle, { values, local: [] })).not.toEqual(idle)
     }
   })
 

@@ -5,7 +5,7 @@ import { formatNodeExit } from '../../node/base/dead-node.ts'
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
-import { endOf, endText, type ProcessEnd } from '../../stack/host/process/process-end.ts'
+import { endText, type ProcessEnd, readProcessEnd } from '../../stack/host/process/process-end.ts'
 import { impairForDisplay } from '../../stack/module/impair/impair-keys.ts'
 import { differencesOf, type FaultState, type FileDifference } from '../file/events/differences.ts'
 import type { Partition } from '../file/events/partition.ts'
@@ -160,7 +160,8 @@ async function helperEnds(lab: RunningLab, states: Record<LabHelper, string>): P
   const { machines } = lab.topology
   const ends: HelperEnd[] = []
   for (const process of Object.keys(states) as LabHelper[]) {
-    const end = states[process] === 'dead' ? await endOf(lab.directory.log(HELPER_LOGS[process])) : null
+    const end =
+      states[process] === 'dead' ? await readProcessEnd(lab.directory.log(HELPER_LOGS[process])) : null
     if (end !== null)
       ends.push({ process, ...end, ...(machines && { machine: machines.names[machines.here!]! }) })
   }
@@ -172,7 +173,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<LabNodeStatus
   const control = lab.directory.socket(node.name)
   const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
   const hasDied = isStack && state === 'dead'
-  const ended = hasDied ? await endOf(control) : null
+  const ended = hasDied ? await readProcessEnd(control) : null
   const isUnanswered = state === 'running' && !(await controlAnswers(control))
   const { sharedLives, ownReasons } = lab.summary()
   const [shared, ownProcess] = [sharedLives.get(node.name), ownReasons.get(node.name)]

@@ -16,7 +16,7 @@ import { loadShim, type Shim } from '../../stack/host/shim.ts'
 import { SOCK_DGRAM, SOCK_STREAM, type SocketCalls } from '../../stack/host/socket-calls.ts'
 import { guardedServiceOf } from '../file/guarded-service.ts'
 import { type ForwardPlan, SERVING } from '../forward/plan.ts'
-import { linesOf } from '../machines/messages.ts'
+import { readLines } from '../machines/messages.ts'
 import { cannotStart } from '../netns/node-process.ts'
 import { enterCommand } from '../netns/privileges.ts'
 import { MARK_VARIABLE } from '../state/marks.ts'
@@ -108,7 +108,7 @@ export async function startForward(lab: LabHandle, plan: ForwardPlan): Promise<O
     await exited
     child.stdout!.destroy()
   }
-  const { value: line = 'its process has ended' } = await linesOf(child.stdout!).next()
+  const { value: line = 'its process has ended' } = await readLines(child.stdout!).next()
   if (line !== SERVING) {
     await close()
     throw new StackError('ERR_HOST', `cannot forward to port ${plan.port} of ${plan.address}: ${line}`)

@@ -4,7 +4,7 @@
  * own stream, and the memory is bounded.
  */
 import { Duplex, type Readable, type Writable } from 'node:stream'
-import { linesOf } from './messages.ts'
+import { readLines } from './messages.ts'
 
 /** Least number of heartbeats in the time of silence that counts as death. */
 const HEARTBEATS_MIN = 10
@@ -97,7 +97,7 @@ export class AgentChannel {
   constructor(input: Readable, output: Writable) {
     // A broken output shows as the end of the input, or as silence.
     this.output = output.on('error', () => {})
-    this.lines = linesOf(input, () => {
+    this.lines = readLines(input, () => {
       this.missedHeartbeats = 0
     })
   }

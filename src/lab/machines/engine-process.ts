@@ -5,7 +5,7 @@ import { describeEnd } from '../netns/node-process.ts'
 import type { LabJournal } from '../state/journal.ts'
 import { recordOf } from '../state/marks.ts'
 import type { CommandWords } from './engine.ts'
-import { linesOf } from './messages.ts'
+import { readLines } from './messages.ts'
 
 /** Lines of its standard error that a message quotes. */
 const TAIL_LINES = 8
@@ -49,7 +49,7 @@ export class EngineProcess {
   }
 
   private async readErrors(report: (text: string) => void): Promise<void> {
-    for await (const line of linesOf(this.child.stderr)) {
+    for await (const line of readLines(this.child.stderr)) {
       if (line.trim() === '') continue
       report(line.trimEnd())
       if (this.tail.push(line.trimEnd()) > TAIL_LINES) this.tail.shift()

@@ -32,7 +32,7 @@ import { EngineProcess } from './engine-process.ts'
 import { parseEngine } from './engines.ts'
 import type { LaunchPlan, LaunchResult } from './launch.ts'
 import { saveLogChunks } from './log-copies.ts'
-import { linesOf } from './messages.ts'
+import { readLines } from './messages.ts'
 import { agentCommand, RemoteAgent } from './remote-agent.ts'
 import type { RoundTripBetween } from './round-trips.ts'
 import { digestsFor } from './same-files.ts'
@@ -241,7 +241,7 @@ export class Launcher {
         this.holders.push(holder)
         const failure = holder.ended.then(end => new StackError('ERR_HOST', end))
         void failure.then(error => this.lifetime.abort(error))
-        const { value: line } = await linesOf(holder.child.stdout).next()
+        const { value: line } = await readLines(holder.child.stdout).next()
         if (line === undefined) throw await failure
         return line
       },

@@ -18,7 +18,7 @@ export const send = <T>(stream: Writable, message: T): boolean =>
  * Reads lines until the stream ends or breaks. The stream stays open for writing.
  * @param onBytes - called whenever something arrives, even part of a line
  */
-export async function* linesOf(stream: Readable, onBytes?: () => void): AsyncGenerator<string, void> {
+export async function* readLines(stream: Readable, onBytes?: () => void): AsyncGenerator<string, void> {
   const splitter = new LineSplitter(MESSAGE_MAX)
   for await (const text of readText(stream)) {
     onBytes?.()
@@ -27,7 +27,7 @@ export async function* linesOf(stream: Readable, onBytes?: () => void): AsyncGen
 }
 
 export async function* readMessages<T>(stream: Readable): AsyncGenerator<T, void> {
-  for await (const line of linesOf(stream)) yield JSON.parse(line) as T
+  for await (const line of readLines(stream)) yield JSON.parse(line) as T
 }
 
 async function* readText(stream: Readable): AsyncGenerator<string, void> {

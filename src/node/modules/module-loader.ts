@@ -4,7 +4,7 @@ import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { fileFrames, lineInFile, locationOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
-import { admit, exportsOf, isModuleInfo } from '../../stack/checks/declaration.ts'
+import { admit, exportsOfKind, isModuleInfo } from '../../stack/checks/declaration.ts'
 import { errorLocators } from '../../stack/checks/open-error.ts'
 import { monitorStalls } from '../../stack/host/process/own-process.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
@@ -69,7 +69,7 @@ export async function importFile(
       }),
     )
     const real = realPathOf(path)
-    const inits = exportsOf<AnyDiscipline>('queue', exported)
+    const inits = exportsOfKind<AnyDiscipline>('queue', exported)
       .map(({ init }) => init)
       .filter(init => typeof init === 'function')
     for (const code of [...modulesOf(exported), ...inits])
@@ -153,10 +153,10 @@ export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModul
 ]
 
 export const controlsOf = (exported: Readonly<Record<string, unknown>>): CongestionControl[] =>
-  exportsOf<CongestionControl>('congestion', exported).map(checkedControl)
+  exportsOfKind<CongestionControl>('congestion', exported).map(checkedControl)
 
 export const queuesOf = (exported: Readonly<Record<string, unknown>>): AnyDiscipline[] =>
-  exportsOf<AnyDiscipline>('queue', exported).map(checkedQueue)
+  exportsOfKind<AnyDiscipline>('queue', exported).map(checkedQueue)
 
 /**
  * Loads protocol modules, congestion controls and queues as {@link importFile} does.

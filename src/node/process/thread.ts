@@ -20,11 +20,11 @@ import {
   COPY_TABLES,
   DELIVER,
   END,
-  follow,
   GUARD,
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
+  replicate,
   SHARE,
   START,
   THROW,
@@ -72,7 +72,7 @@ export function runProcessor(features: Features): void {
     await Node.open(features, config, {
       directory,
       events,
-      joinFirst: node => joinFirstProcessor(node, mail),
+      follows: node => joinFirstProcessor(node, mail),
     })
   })
 }
@@ -83,7 +83,7 @@ async function joinFirstProcessor(node: Node, mail: MailMemory): Promise<void> {
   servePrograms(node)
   const { tables, poll } = await network.share!(mail, index)
   loop.pollers.add(poll)
-  follow(
+  replicate(
     tables,
     () => tables.groups(),
     members => {

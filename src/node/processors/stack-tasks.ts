@@ -38,7 +38,7 @@ export interface ReplicatedTable {
 }
 
 /** Sends a table after each change. Changes that come together are sent together. */
-export function follow<Table>(
+export function replicate<Table>(
   tables: StackTables,
   read: () => Table,
   send: (table: Table) => void,

@@ -25,12 +25,12 @@ import {
   COPY_TABLES,
   DELIVER,
   END,
-  follow,
   GUARD,
   JOIN_GROUPS,
   LOG,
   REMOVE_LINK,
   type ReplicatedTable,
+  replicate,
   SHARE,
   START,
   THROW,
@@ -78,7 +78,7 @@ export class ProcessorThreads {
     const mail = makeMailMemory(group.count)
     const { tables, poll } = await node.network.share!(mail, 0)
     node.loop.pollers.add(poll)
-    this.tables = follow(
+    this.tables = replicate(
       tables,
       () => tables.owned(),
       owned => this.send(group.callOthers(COPY_TABLES, owned)),

@@ -54,7 +54,7 @@ function shownStreams(runtime: Runtime, links: readonly Stream[]): Stream[] {
 }
 
 /** Also has the meter count for the streams that are shown. */
-export function lookAtPlumbing(
+export function snapshotPlumbing(
   runtime: Runtime,
   links: readonly Stream[],
   meter: QueueMeter,

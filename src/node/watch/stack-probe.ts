@@ -12,7 +12,7 @@ import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import type { ConnectionEntry, EventEntry } from './entries.ts'
 import { EventTap, type TapOptions } from './event-tap.ts'
 import { type LinkCounts, LinkMeter } from './link-meter.ts'
-import { lookAtPlumbing, type PlumbingSnapshot } from './plumbing-snapshot.ts'
+import { type PlumbingSnapshot, snapshotPlumbing } from './plumbing-snapshot.ts'
 import { QueueMeter } from './queue-meter.ts'
 import { type RateQueue, readRateQueues } from './rate-queues.ts'
 
@@ -112,7 +112,7 @@ export class StackProbe implements StackWatcher {
     if (isEstimate) this.queueMeter.scale(this.packets / this.countedPackets)
     this.packets = 0
     const streams = [...links.values()].map(({ stream }) => stream)
-    return { ...lookAtPlumbing(runtime, streams, this.queueMeter), ...(isEstimate && { isEstimate }) }
+    return { ...snapshotPlumbing(runtime, streams, this.queueMeter), ...(isEstimate && { isEstimate }) }
   }
 
   packet(link: string, mp: Mblk, isSent: boolean): void {

@@ -23,7 +23,7 @@ interface Origin {
 }
 
 /** Records the definition from which a `define…` function has made a module or driver. */
-export const madeFrom = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
+export const withOrigin = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
   Object.assign(info, { [ORIGIN]: { kind, definition, keys: Object.keys(info) } })
 
 export const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
@@ -68,7 +68,7 @@ export function kindOf(value: unknown): KindName | null {
 }
 
 /** A file's exports of one kind, each once. */
-export const exportsOf = <Value>(kind: KindName, exported: DefinitionMembers): Value[] =>
+export const exportsOfKind = <Value>(kind: KindName, exported: DefinitionMembers): Value[] =>
   [...new Set(Object.values(exported))].filter(value => kindOf(value) === kind) as Value[]
 
 export function mustBePolicy(policy: unknown, module: string): void {

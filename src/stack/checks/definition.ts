@@ -48,7 +48,7 @@ function allMembers(object: object): Map<string, unknown> {
   return values
 }
 
-export const codeOf = (value: unknown): string =>
+export const functionSource = (value: unknown): string =>
   typeof value === 'function' ? Function.prototype.toString.call(value) : ''
 
 /** True if the code has `.key` after the given text, which is a regular expression. */
@@ -62,7 +62,7 @@ const mayMention = (code: string, key: string): boolean =>
 const holdsHooks = (value: unknown): boolean =>
   isObject(value) &&
   !('name' in value) &&
-  ['put', 'unlink'].some(key => codeOf(allMembers(value).get(key)) !== '')
+  ['put', 'unlink'].some(key => functionSource(allMembers(value).get(key)) !== '')
 
 /** Names for the handling of traffic, such as `filter`, `outbound` or `onPacket`. */
 const TRAFFIC_HOOK_NAME =
@@ -128,7 +128,7 @@ export function unusedMembers(
   const self = new RegExp(`\\b(this|super|info|self|${variable})[?!]?(?=\\.)`, 'gi')
   const parts = present.map(path => memberAt(object, path))
   for (let one = object; one !== null; one = Object.getPrototypeOf(one)) parts.push(one.constructor)
-  let code = parts.map(codeOf).join('\n')
+  let code = parts.map(functionSource).join('\n')
   let rest = findUnknownMembers(object, Object.keys(hooks), settings).map(one =>
     isIdle && typeof one.value === 'function' ? { ...one, isMistake: true } : one,
   )
@@ -139,7 +139,7 @@ export function unusedMembers(
       (key.startsWith('_') || (!isMistake && !LIFECYCLE_HOOK_NAME.test(key) && mayMention(code, key))))
   for (let used = rest.filter(isUsed); used.length > 0; used = rest.filter(isUsed)) {
     rest = rest.filter(one => !used.includes(one))
-    code += used.map(({ value }) => `\n${codeOf(value)}`).join('')
+    code += used.map(({ value }) => `\n${functionSource(value)}`).join('')
   }
   return rest
 }
@@ -274,7 +274,7 @@ export function boundMembers<Definition extends object>(kind: Kind, definition: 
   for (const key of Object.keys(kind.hooks)) {
     const hook = (definition as DefinitionMembers)[key] as (() => unknown) | undefined
     // V8 does not inline a bound function, so only those are bound that need it.
-    if (hook) members[key] = /\b(this|super)\b/.test(codeOf(hook)) ? hook.bind(definition) : hook
+    if (hook) members[key] = /\b(this|super)\b/.test(functionSource(hook)) ? hook.bind(definition) : hook
   }
   return copySite(definition, members as Definition)
 }
@@ -296,7 +296,7 @@ const validatedHandlers = new WeakSet<object>()
 /** @throws TypeError if a protocol or transport has returned a handler that Putnext would never call */
 export function refuseUnusedHandlers(kind: Kind, definition: object, handlers: object): void {
   if (validatedHandlers.has(definition)) return
-  const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
+  const callers = Object.keys(kind.hooks).map(hook => functionSource(memberAt(definition, hook)))
   // Handlers are often the object that holds a connection's state, with methods that other code calls.
   const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).find(
     ({ value, isMistake, near }) =>

@@ -75,7 +75,7 @@ export const END = 37
 /** The peer sent urgent data. Detail: stream offset of its end, modulo 2^32. */
 export const URGENT = 38
 /** Detail: see TROUBLE_IND. */
-export const TROUBLE = 39
+export const SOFT_ERROR = 39
 /** The stream has ended. Sent after its data. */
 export const STREAM_CLOSED = 40
 export const REPLY = 41

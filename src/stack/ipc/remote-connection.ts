@@ -25,7 +25,7 @@ import {
   ORDREL_IND,
   ORDREL_REQ,
   primitiveOf,
-  TROUBLE_IND,
+  SOFT_ERROR_IND,
   URGENT_IND,
   URGENT_REQ,
 } from '../transport/primitives.ts'
@@ -52,8 +52,8 @@ import {
   readText,
   SET,
   SHUTDOWN,
+  SOFT_ERROR,
   STREAM_CLOSED,
-  TROUBLE,
   URGENT,
   URGENT_DATA,
 } from './protocol.ts'
@@ -177,8 +177,8 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
         this.urgentEnd = this.received + ((detail - this.received) | 0)
         this.interrupt(URGENT_IND, 0)
         break
-      case TROUBLE:
-        this.interrupt(TROUBLE_IND, detail)
+      case SOFT_ERROR:
+        this.interrupt(SOFT_ERROR_IND, detail)
         break
       case BROKEN:
       case STREAM_CLOSED: {

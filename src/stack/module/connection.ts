@@ -9,7 +9,7 @@ import { StackError } from '../base/errors.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise, recordSite } from '../base/user-code.ts'
 import type { Converter } from '../checks/converter.ts'
-import { madeFrom } from '../checks/declaration.ts'
+import { withOrigin } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition } from '../checks/definition.ts'
 import { recordPolicy } from '../checks/instance.ts'
 import { KINDS } from '../checks/kinds.ts'
@@ -120,5 +120,5 @@ export function defineConnectionModule<S>(
     }),
   })
   // The compliance suite recognizes a connection module by these members.
-  return madeFrom('connection', module, Object.assign(info, { kind: 'connection', definition: module }))
+  return withOrigin('connection', module, Object.assign(info, { kind: 'connection', definition: module }))
 }

@@ -4,7 +4,7 @@ import type { Counters } from '../base/counters.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise, shown } from '../base/user-code.ts'
 import { listedName } from '../checks/code-failure.ts'
-import { madeFrom } from '../checks/declaration.ts'
+import { withOrigin } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition, refusal } from '../checks/definition.ts'
 import { hasNoPackets, needsLinkError } from '../checks/hosted-driver.ts'
 import {
@@ -151,7 +151,7 @@ export function definePacketModule<S = undefined, Former = any>(
     read: { put: makePut(up, split === true || split === 'up', true, passUp) },
     write: { put: makePut(down, split === true || split === 'down', false, pass) },
   }
-  return madeFrom('packet', module, info) as unknown as ModuleInfo<PacketModuleInstance<S>>
+  return withOrigin('packet', module, info) as unknown as ModuleInfo<PacketModuleInstance<S>>
 }
 
 function makeInstance<S>(

@@ -141,7 +141,7 @@ export class CallerGate {
     const { from } = this
     if (from === 'anyone') return null
     for (const { address, isOutside } of clients) {
-      const client = hostOf(address)
+      const client = parseHost(address)
       if (client === null) return this.refuseAnonymous()
       if (isOutside) {
         const refusal = this.checkRelayed(formatAddress(client))
@@ -155,7 +155,7 @@ export class CallerGate {
   private checkCaller(ends: CallEnds): StackError | null {
     const { from } = this
     if (from === 'anyone') return null
-    const caller = hostOf(ends.remote.address)
+    const caller = parseHost(ends.remote.address)
     if (caller === null) return this.refuse(ends.remote.address, from)
     const kernel = kernelUsers.get(this.host.runtime)
     const relayed = relayedCallers.get(this.host.runtime)?.(ends) ?? kernel?.relayedFor(ends) ?? null
@@ -165,7 +165,7 @@ export class CallerGate {
     if (user === 'own') return null
     if (user === 'other') return this.refuseUser(formatAddress(caller), ends.protocol)
     // IP drops a packet from a link that has one of these sources.
-    const local = hostOf(ends.local.address)
+    const local = parseHost(ends.local.address)
     if (isLoopback(caller) || (local !== null && sameAddress(caller, local))) return null
     if (this.isMember(caller) || this.isNodeAddress(caller)) return null
     this.options.onStranger?.()
@@ -181,13 +181,13 @@ export class CallerGate {
 
   /** Whether an address is one of this node's. @internal */
   isOwnAddress(text: string): boolean {
-    const address = hostOf(text)
+    const address = parseHost(text)
     return address !== null && (isLoopback(address) || this.isNodeAddress(address))
   }
 
   /** Whether an address is known as a member's. @internal */
   isMemberAddress(text: string): boolean {
-    const address = hostOf(text)
+    const address = parseHost(text)
     return address !== null && this.isMember(address)
   }
 
@@ -303,7 +303,7 @@ export class CallerGate {
 }
 
 /** Parses an address, and takes a mapped one for the IPv4 address that it holds. */
-function hostOf(text: string): IpAddress | null {
+function parseHost(text: string): IpAddress | null {
   const address = parseAddress(text.split('%')[0]!)
   return address === null ? null : unmapped(address)
 }
@@ -327,7 +327,7 @@ function isAmong(list: readonly string[], address: IpAddress): boolean {
 
 /** @param list - addresses and prefixes */
 export function isListed(list: readonly string[], text: string): boolean {
-  const address = hostOf(text)
+  const address = parseHost(text)
   return address !== null && isAmong(list, address)
 }
 

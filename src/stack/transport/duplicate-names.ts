@@ -24,7 +24,10 @@ export function refuseDuplicateName(
 }
 
 /** Whether `owner` is open, and `other` is neither it nor its next version, which opens before it closes. */
-export function isRival({ queue: owner }: ModuleSupervisor, { queue: other }: ModuleSupervisor): boolean {
+export function conflictsWith(
+  { queue: owner }: ModuleSupervisor,
+  { queue: other }: ModuleSupervisor,
+): boolean {
   if (owner.removed || owner === other) return false
   return owner.stream !== other.stream || owner.info === other.info || owner.info.name !== other.info.name
 }

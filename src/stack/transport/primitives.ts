@@ -35,7 +35,7 @@ export const URGENT_IND = 0x106
  * Upstream, as an M_PCPROTO: a soft error (RFC 9293 §3.9.1.8). The second word is an ICMP error code
  * (`transport/path-errors.ts`), or 0 if sent data is not being acknowledged.
  */
-export const TROUBLE_IND = 0x108
+export const SOFT_ERROR_IND = 0x108
 
 /** Downstream: the preceding data is urgent. */
 export const URGENT_REQ = 0x107
@@ -74,7 +74,7 @@ export function primitiveOf(mp: BorrowedMblk): number {
   return dblk.arena.words[rptr >> 2]!
 }
 
-/** The code of an ICMP error, or 0. @param mp - borrowed: a {@link TROUBLE_IND} */
+/** The code of an ICMP error, or 0. @param mp - borrowed: a {@link SOFT_ERROR_IND} */
 export function softErrorCode(mp: BorrowedMblk): number {
   return mp.dblk.arena.words[(mp.rptr >> 2) + 1]!
 }

@@ -2,7 +2,7 @@
 export { figureInfo, figureName, roundsOf } from './harness/figures.ts'
 export { gapOf } from './harness/gaps.ts'
 export { describeMachine } from './harness/machine.ts'
-export { timeText } from './harness/progress.ts'
+export { formatDuration } from './harness/progress.ts'
 export { requirePrivileges } from './harness/site.ts'
 export { compareCommon, intervalOf, median, summarizeSamples } from './harness/statistics.ts'
 export { EMPTY_KINDS, writeEmptyModules } from './modules/empty-modules.ts'

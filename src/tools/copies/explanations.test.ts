@@ -9,7 +9,7 @@ function report(copies: Readonly<Record<string, number>>): string {
     ([name, mb]): CountedRow => ({ key: ['within', name], bytes: mb * 1e6, calls: 1 }),
   )
   const profile = buildProfile(rows, {
-    minBytes: 256,
+    shortestBytes: 256,
     payloadBytes: 100e6,
     originOf: key => ({ kind: 'native', name: key[1]!, file: null, line: null }),
   })

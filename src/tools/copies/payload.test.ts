@@ -10,7 +10,9 @@ function linesOf(rows: Record<string, number>, payloadBytes?: number): string {
     bytes: megabytes * 1e6,
     calls: 1,
   }))
-  return payloadLines(buildProfile(counted, { minBytes: 256, payloadBytes, originOf: () => null })).join('\n')
+  return payloadLines(buildProfile(counted, { shortestBytes: 256, payloadBytes, originOf: () => null })).join(
+    '\n',
+  )
 }
 
 const PROXY = { 'traffic network sent': 100, 'traffic network received': 100, 'calls network 80': 100 }

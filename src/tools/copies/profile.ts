@@ -62,7 +62,7 @@ export interface CopyProfile {
 }
 
 interface ProfileSettings {
-  readonly minBytes: number
+  readonly shortestBytes: number
   readonly payloadBytes: number | undefined
   /** @returns null for a row that counts no copies */
   originOf(key: RowKey): CopyOrigin | null
@@ -111,7 +111,7 @@ export function buildProfile(rows: readonly CountedRow[], settings: ProfileSetti
     places,
     kernel: kernel.map(one => ({ ...one, perByte: perByte(one.bytes) })),
     housekeepingBytes,
-    shortestBytes: settings.minBytes,
+    shortestBytes: settings.shortestBytes,
     processes: rows.find(({ key }) => key[0] === 'process')?.calls ?? 0,
     uncounted: rows.flatMap(({ key }) => (key[0] === 'uncounted' ? key[1] : [])).sort(),
     unseen: findUnseen(rows, settings.originOf, payload?.bytes),

@@ -28,7 +28,7 @@ type Environment = Readonly<Record<string, string | undefined>>
 
 interface ProfilerOptions {
   /** Shorter copies are left out. By default, none is. */
-  readonly minBytes?: number
+  readonly shortestBytes?: number
   /** The lines of shorter copies are sampled. */
   readonly tracedBytes?: number | undefined
 }
@@ -61,9 +61,9 @@ export class CopyProfiler {
   private readonly origins: CopyOrigins
 
   /** @throws StackError where {@link profilerProblem} gives a reason */
-  constructor({ minBytes = 1, tracedBytes = TRACED_BYTES }: ProfilerOptions = {}) {
+  constructor({ shortestBytes = 1, tracedBytes = TRACED_BYTES }: ProfilerOptions = {}) {
     const library = findLibrary()
-    this.shortestBytes = minBytes
+    this.shortestBytes = shortestBytes
     this.origins = new CopyOrigins(openLibrary(library).demangle)
     this.folder = mkdtempSync(resolve(SEPARATOR.test(tmpdir()) ? '/tmp' : tmpdir(), 'putnext-copies-'))
     this.table = join(this.folder, 'table')
@@ -71,7 +71,7 @@ export class CopyProfiler {
     try {
       if (this.preloaded !== library) symlinkSync(library, this.preloaded)
       // A sparse file would end the program with SIGBUS on a full disk.
-      writeFileSync(this.table, emptyTable(minBytes, Math.max(minBytes, tracedBytes), this.option))
+      writeFileSync(this.table, emptyTable(shortestBytes, Math.max(shortestBytes, tracedBytes), this.option))
     } catch (error) {
       this.close()
       throw writeError(this.table, error)
@@ -99,7 +99,7 @@ export class CopyProfiler {
     if (refusal !== '')
       throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: `${NODE_HINT}, and allow addons` })
     const profile = buildProfile(readRows(this.table), {
-      minBytes: this.shortestBytes,
+      shortestBytes: this.shortestBytes,
       payloadBytes,
       originOf: key => this.origins.get(key),
     })

@@ -7,7 +7,7 @@ import type { EventTable } from './event-table.ts'
  * of events that are not shown.
  * @param visible - places in rising order
  */
-export function rowsOf(table: EventTable, laneCount: number, visible: readonly number[]): number[] {
+export function assignRows(table: EventTable, laneCount: number, visible: readonly number[]): number[] {
   if (visible.length === 0) return []
   const { lane: lanes, from } = table.columns
   const start = visible[0]!

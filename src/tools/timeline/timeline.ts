@@ -22,7 +22,7 @@ import { Lanes } from './lanes.ts'
 import { MarkNames } from './mark-names.ts'
 import { buildMoment } from './moments.ts'
 import { PacketLog } from './packet-log.ts'
-import { computeRelations, rowsOf } from './rows.ts'
+import { assignRows, computeRelations } from './rows.ts'
 import { Samples } from './samples.ts'
 import { Selection } from './selection.ts'
 import { SERIES_HEADER, TimeSeries } from './time-series.ts'
@@ -107,7 +107,7 @@ export class Timeline {
     const earlier = selection.collect(middle, -1, most + 1)
     const later = selection.collect(middle + 1, 1, most + 1)
     const visible = [...earlier.slice(0, most).reverse(), ...later.slice(0, most)]
-    const rows = rowsOf(table, names.length, visible)
+    const rows = assignRows(table, names.length, visible)
     const relations =
       selectedIndex === null ? null : computeRelations(table, names.length, visible, selectedIndex)
     return {

@@ -10,7 +10,7 @@ const LINE_CHARACTERS_MAX = 64 * 1024 * 1024
  * @returns whether the stream ended with a line end
  * @throws StackError `ERR_MSG_TOO_LONG`
  */
-export async function* linesOf(
+export async function* readLineBatches(
   stream: Readable,
   isComplete: (line: string) => boolean,
 ): AsyncGenerator<string[], boolean> {

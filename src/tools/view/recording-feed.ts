@@ -8,7 +8,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/quantities.ts'
 import { readEntry, readHeader } from '../timeline/recording.ts'
 import type { Feed } from './feed.ts'
-import { linesOf } from './lines.ts'
+import { readLineBatches } from './lines.ts'
 
 const GZIP_START = '\x1f\x8b'
 const PLAIN_START = '{"format"'
@@ -44,7 +44,7 @@ export async function recordingFeed(path: string, listener: RecordingListener): 
   // With this flush, a file that is cut off just ends.
   const unzip = (): Readable =>
     pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH }), () => {})
-  const chunks = linesOf(
+  const chunks = readLineBatches(
     readMagic(path).startsWith(GZIP_START) ? unzip() : file,
     line => readEntry(line) !== null || (line.startsWith(PLAIN_START) && line.endsWith('}}')),
   )

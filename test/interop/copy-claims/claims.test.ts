@@ -68,7 +68,7 @@ describe.skipIf(reason !== '')(titleWithSkipReason('copies over TUN devices', re
   }
 
   beforeAll(() => {
-    profiler = new CopyProfiler({ minBytes: 256 })
+    profiler = new CopyProfiler({ shortestBytes: 256 })
     const env = profiler.environment(process.env)
     child = fork('test/interop/copy-claims/transfers.mjs', { env, execArgv: QUIET_V8 })
     exited = once(child, 'exit')

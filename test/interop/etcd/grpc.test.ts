@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import grpc from '@grpc/grpc-js'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { GrpcClient } from '../../../src/distributed/grpc/client.ts'
-import { answers, streamingHandler } from '../../../src/distributed/grpc/exchange.ts'
+import { streamingHandler, unaryHandler } from '../../../src/distributed/grpc/exchange.ts'
 import { GrpcServer } from '../../../src/distributed/grpc/server.ts'
 import { GrpcError } from '../../../src/distributed/grpc/status.ts'
 import { decode } from '../../../src/distributed/protobuf/decode.ts'
@@ -50,8 +50,10 @@ const large = Buffer.alloc(3_000_000, 'large')
 describe('interop/etcd/grpc: our server', () => {
   const server = new GrpcServer(
     [
-      answers(echo, request => request),
-      answers(refuse, ({ text }) => Promise.reject(new GrpcError('NOT_FOUND', text || 'nothing – 100 %'))),
+      unaryHandler(echo, request => request),
+      unaryHandler(refuse, ({ text }) =>
+        Promise.reject(new GrpcError('NOT_FOUND', text || 'nothing – 100 %')),
+      ),
       streamingHandler(count, exchange => {
         let total = 0n
         exchange.onRequest = ({ count }) => {

@@ -2,7 +2,7 @@
 /** Three-phase commit and E3PC, in every run that there is within bounds. */
 import { describe, expect, it } from 'vitest'
 import { type Exploration, explore } from '../../../src/distributed/campaign/explore.ts'
-import { allOf, type SiteSet, siteCount, sitesOf } from '../../../src/distributed/store/commit/sites.ts'
+import { allSites, type SiteSet, siteCount, sitesOf } from '../../../src/distributed/store/commit/sites.ts'
 import { type E3pcLimits, E3pcRuns, type Mistake, undecided } from './e3pc-model.ts'
 import { type Faults, isStuck, threePhaseModel } from './three-phase-model.ts'
 
@@ -91,7 +91,7 @@ describe('store/commit: E3PC', () => {
 
   it('two sites survive the loss of none', () => {
     const model = new E3pcRuns([true, true], { rounds: 1 })
-    const { problem } = explore(model, world => undecided(model.at(world), allOf(1)))
+    const { problem } = explore(model, world => undecided(model.at(world), allSites(1)))
     expect(problem).toBe('A cannot decide while A are connected')
   })
 

@@ -6,7 +6,7 @@
 import type { Model, Move } from '../../../src/distributed/campaign/explore.ts'
 import * as threePhase from '../../../src/distributed/lecture/commit/three-phase.ts'
 import {
-  allOf,
+  allSites,
   type Envelope,
   has,
   type SiteSet,
@@ -39,7 +39,7 @@ export function threePhaseModel(
   { crashes = 0, restarts = 0, partitions = 0 }: Faults,
 ): Model<ThreePhaseWorld> {
   const count = votes.length
-  const all = allOf(count)
+  const all = allSites(count)
   const sites = votes.map((votesYes, self) => threePhase.startSite(self, count, votesYes))
   const idle = { sites, alive: all, side: all, flying: [], crashes, restarts, partitions }
   const initial = after(idle, 0, threePhase.begin(sites[0]!))
@@ -69,7 +69,7 @@ function after(
 }
 
 const reachOf = ({ alive, side, sites }: ThreePhaseWorld, at: number): SiteSet =>
-  alive & (has(side, at) ? side : allOf(sites.length) & ~side)
+  alive & (has(side, at) ? side : allSites(sites.length) & ~side)
 
 function* moves(world: ThreePhaseWorld): Generator<Move<ThreePhaseWorld>> {
   const { sites, alive, side, flying } = world
@@ -104,18 +104,18 @@ function* moves(world: ThreePhaseWorld): Generator<Move<ThreePhaseWorld>> {
     }
   }
   if (world.restarts > 0)
-    for (const at of sitesOf(allOf(sites.length) & ~alive)) {
+    for (const at of sitesOf(allSites(sites.length) & ~alive)) {
       const there = { ...world, alive: alive | setOf(at), restarts: world.restarts - 1 }
       yield [() => `${nameOf(at)} starts again`, after(there, at, threePhase.restart(sites[at]!))]
     }
-  if (world.partitions > 0 && side === allOf(sites.length))
-    for (let one = 1; one < allOf(sites.length); one += 2) {
+  if (world.partitions > 0 && side === allSites(sites.length))
+    for (let one = 1; one < allSites(sites.length); one += 2) {
       const isCut = ({ from, to }: Envelope<unknown>): boolean => has(one, from) !== has(one, to)
       const next = {
         ...{ ...world, side: one, partitions: world.partitions - 1 },
         flying: flying.filter(envelope => !isCut(envelope)),
       }
-      yield [() => `a partition: ${setName(one)} and ${setName(allOf(sites.length) & ~one)}`, next]
+      yield [() => `a partition: ${setName(one)} and ${setName(allSites(sites.length) & ~one)}`, next]
     }
 }
 

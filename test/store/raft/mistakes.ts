@@ -169,8 +169,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader that slept counts its lease from when it reads the answers',
     file: 'leader.ts',
-    right: 'peer.answered(round, now)',
-    wrong: 'peer.answered(now, now)',
+    right: 'peer.ackRound(round, now)',
+    wrong: 'peer.ackRound(now, now)',
   },
   {
     name: 'a lease goes on after a transfer began',
@@ -188,7 +188,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'what a member had before it forgot still counts',
     file: 'leader.ts',
-    right: 'if (forgot === peer.forgot) return',
+    right: 'if (forgot === peer.lossId) return',
     wrong: 'return',
   },
   {

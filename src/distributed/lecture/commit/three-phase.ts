@@ -7,7 +7,7 @@
  */
 import { unreachable } from '../../../stack/base/errors.ts'
 import {
-  allOf,
+  allSites,
   type Envelope,
   has,
   type SiteSet,
@@ -69,7 +69,7 @@ export const startSite = (self: number, count: number, votesYes: boolean): Three
   votesYes,
   kept: 'idle',
   wasDead: false,
-  reached: allOf(count),
+  reached: allSites(count),
   coordinator: 0,
   task: null,
 })
@@ -108,7 +108,7 @@ function advance(site: ThreePhaseSite): Result {
   if (task === null || (reached & ~task.answered) !== 0) return stay(site)
   switch (task.wants) {
     case 'votes':
-      if (task.answered !== allOf(count)) return decide(site, 'aborted')
+      if (task.answered !== allSites(count)) return decide(site, 'aborted')
       return request({ ...site, kept: 'prepared' }, 'ready', 'prepare')
     case 'ready':
       // Sites that did not answer are assumed dead.

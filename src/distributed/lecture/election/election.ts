@@ -12,7 +12,7 @@
  */
 import { unreachable } from '../../../stack/base/errors.ts'
 import {
-  allOf,
+  allSites,
   type Envelope,
   has,
   type SiteSet,
@@ -136,7 +136,7 @@ const reply = (site: ElectionMember, to: number, message: ElectionMessage): Resu
 const broadcast = (
   { self, count }: ElectionMember,
   message: ElectionMessage,
-): readonly Envelope<ElectionMessage>[] => toAll(self, allOf(count), message)
+): readonly Envelope<ElectionMessage>[] => toAll(self, allSites(count), message)
 
 /** The member's current nomination. */
 export function nominationOf(member: ElectionMember): Nomination | null {
@@ -184,7 +184,7 @@ export function judgeElection(member: ElectionMember): Result {
  * Gives up on the round. The next round begins only when a majority has given up, so an isolated member cannot disturb
  * the others.
  */
-export const giveUp = (member: ElectionMember): Result =>
+export const abandonRound = (member: ElectionMember): Result =>
   member.kept.winner === null ? stay(markRoundEnded(member, member.self)) : stay(member)
 
 function markRoundEnded(member: ElectionMember, who: number): ElectionMember {

@@ -2,10 +2,10 @@
 import { after, between, type Duration, type Instant } from '../../../stack/base/time.ts'
 import { type Envelope, has, type SiteStep } from '../../store/commit/sites.ts'
 import {
+  abandonRound,
   type ElectionMember,
   type ElectionMessage,
   enter,
-  giveUp,
   judgeElection,
   rebroadcast,
   receive,
@@ -67,7 +67,7 @@ export function tick(paced: PacedMember, now: Instant, pace: ElectionPace): Pace
   const waited = between(paced.since, now)
   const sent: Envelope<ElectionMessage>[] = []
   let next = paced
-  const due = waited >= PERIODS_PER_ROUND * wait ? [giveUp] : waited >= wait ? [judgeElection] : []
+  const due = waited >= PERIODS_PER_ROUND * wait ? [abandonRound] : waited >= wait ? [judgeElection] : []
   for (const action of [...due, rebroadcast]) {
     const step = applyStep(next, action(next.member), now)
     next = step.paced

@@ -1,5 +1,5 @@
 /** Describes a member's step for users: the difference between its old and new state. */
-import { allOf, has, type SiteSet, siteCount, sitesOf } from '../../store/commit/sites.ts'
+import { allSites, has, type SiteSet, siteCount, sitesOf } from '../../store/commit/sites.ts'
 import { type ElectionMember, enter, nominationOf } from './election.ts'
 import { type Step, StepKind } from './election-types.ts'
 import { NO_MEMBER } from './votes.ts'
@@ -43,7 +43,7 @@ export function stepsBetween(was: ElectionMember, now: ElectionMember): StepRepo
 export function formatStep(step: Step, names: readonly string[]): string {
   const { kind, round, who, by, members } = step
   const [self, whom] = [names[step.member]!, names[who] ?? 'nobody']
-  const group = [...sitesOf(members & allOf(names.length))].map(at => names[at])
+  const group = [...sitesOf(members & allSites(names.length))].map(at => names[at])
   const count = `${group.join(', ')} (${group.length} of ${names.length})`
   switch (kind) {
     case StepKind.ENTERS:
@@ -94,6 +94,8 @@ export function stepDocument(step: Step, names: readonly string[]): StepDocument
     what: STEP_NAMES.get(kind)!,
     ...(who === NO_MEMBER ? {} : { who: names[who]! }),
     ...(by === NO_MEMBER ? {} : { by: names[by]! }),
-    ...(members === 0 ? {} : { members: [...sitesOf(members & allOf(names.length))].map(at => names[at]!) }),
+    ...(members === 0
+      ? {}
+      : { members: [...sitesOf(members & allSites(names.length))].map(at => names[at]!) }),
   }
 }

@@ -4,7 +4,7 @@ import type { Disk } from '../../../stack/machine/disk.ts'
 import { GroupWait } from '../../store/client/group-wait.ts'
 import { asMayHaveRun, isTemporary } from '../../store/client/unanswered.ts'
 import { LoadStep, type MachineRefusal, type MachineV1Client } from '../machine-types.ts'
-import { errorOf, type MachineReason } from '../refusal.ts'
+import { type MachineReason, refusalToError } from '../refusal.ts'
 import { machineGroupWording } from '../wording.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { abortRequest } from './loading.ts'
@@ -55,7 +55,7 @@ async function callLeader<Answer extends Reply>(
     try {
       const reply: Reply = await link.call('change', action)
       if (reply.isDone) return reply as Answer & { readonly isDone: true }
-      const error = errorOf(reply.refusal)
+      const error = refusalToError(reply.refusal)
       throw reply.refusal.reason === INTERRUPTED ? new TransferInterrupted(error.code, error.message) : error
     } catch (error) {
       if (!(error instanceof StackError) || error instanceof TransferInterrupted) throw error

@@ -6,7 +6,7 @@ import type { MemberAddress } from '../../store/client/identity.ts'
 import { LeaderLink } from '../../store/client/leader-link.ts'
 import { LEADER_UNREACHABLE, REACH_LEADER_HINT } from '../../store/client/leaderless.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, type MembersReply } from '../machine-types.ts'
-import { describeMember, errorOf } from '../refusal.ts'
+import { describeMember, refusalToError } from '../refusal.ts'
 
 /** First and longest time for one address to accept a connection, in ms. It doubles with each round. */
 const CONNECT_MS = 1_000
@@ -114,5 +114,5 @@ async function learnGroupId(link: MachineLink): Promise<void> {
   if (group.stage === MemberStage.LEADING && group.cluster !== 0n && founding === '')
     return link.pinCluster(group.cluster, current)
   const reason = group.stage === MemberStage.WAITING ? 'waiting' : 'not-leader'
-  throw errorOf({ reason, detail: founding, mayHaveRun: false })
+  throw refusalToError({ reason, detail: founding, mayHaveRun: false })
 }

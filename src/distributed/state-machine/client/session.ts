@@ -10,7 +10,7 @@ import type {
   MachineV1Client,
   TimedQueriesRequest,
 } from '../machine-types.ts'
-import { errorOf } from '../refusal.ts'
+import { refusalToError } from '../refusal.ts'
 import type { CallQueue, QueuedCall } from './call-queue.ts'
 import type { CallFailure } from './failure.ts'
 import type { CallLink } from './link.ts'
@@ -146,7 +146,7 @@ export class ClientSession {
 
   private async open(): Promise<void> {
     const reply = await this.link.call('answer', api => api.openSession(this.label, ATTEMPT_OPTIONS))
-    if (!reply.isDone) throw errorOf(reply.refusal)
+    if (!reply.isDone) throw refusalToError(reply.refusal)
     this.id = reply.session
     this.lastNumber = 0
   }
@@ -170,6 +170,6 @@ const callQueries = (
   })
 
 function unwrapReplies(reply: CallsReply): readonly Uint8Array[] {
-  if (!reply.isDone) throw errorOf(reply.refusal)
+  if (!reply.isDone) throw refusalToError(reply.refusal)
   return reply.replies
 }

@@ -21,7 +21,7 @@ import { stopIfAborted } from './abortable.ts'
 import type { JointApi } from './joint-api.ts'
 import type { LeaderLink, MemberAddress } from './leader-link.ts'
 import { inStoreWording, withCause } from './unanswered.ts'
-import { answered, NOT_LEADER } from './unavailable.ts'
+import { NOT_LEADER, throwIfTemporary } from './unavailable.ts'
 
 /** Age at which an introduction is repeated, in ms. Its reply must name a decision that the store still remembers. */
 const INTRODUCED_MS = 5_000
@@ -76,7 +76,7 @@ export class JointCalls implements JointApi {
     const introduced = this.introduced.get(text)
     if (introduced !== undefined && this.now < introduced.until) return introduced.since
     const { refusal, latest: since } = await this.changes.reads(async () =>
-      answered(await link.call('answer', api => api.introduce(stores))),
+      throwIfTemporary(await link.call('answer', api => api.introduce(stores))),
     )
     if (refusal !== '') throw new StoreRefusal(refusal)
     this.introduced.setNewest(text, { since, until: after(this.now, milliseconds(INTRODUCED_MS)) })

@@ -25,7 +25,7 @@ import { keyOfEndpoint, type MemberConnection } from './member-connection.ts'
 import { SentChanges } from './sent-changes.ts'
 import { ETCD_STORE, storeStatus } from './status.ts'
 import type { RequestKind } from './unanswered.ts'
-import { answered, isUnavailable } from './unavailable.ts'
+import { isUnavailable, throwIfTemporary } from './unavailable.ts'
 
 /** Options of {@link connectStore}. */
 export interface StoreConnectOptions {
@@ -108,7 +108,7 @@ export async function connectToStore(
     action: (api: StoreV1Client) => Promise<T>,
     requestKind?: RequestKind,
   ): Promise<T> =>
-    changes.retryUntilAvailable(async () => answered(await link.call('answer', action)), requestKind)
+    changes.retryUntilAvailable(async () => throwIfTemporary(await link.call('answer', action)), requestKind)
   const refusable = refusableCalls(link, changes)
   const calls = {
     txn: (change: Change) => changes.submit(change),
@@ -116,14 +116,14 @@ export async function connectToStore(
     grant: (request: GrantRequest) =>
       changes.retryUntilAvailable(async isUnsure => {
         stopIfAborted(request)
-        const reply = answered(await link.call('answer', api => api.grant(request)))
+        const reply = throwIfTemporary(await link.call('answer', api => api.grant(request)))
         if (isUnsure && !reply.isGranted) throw new StoreRefusal(reply.refusal)
         return reply
       }, 'lease'),
     renew: (holder: Holder) => withRetries(api => api.renew(holder), 'lease'),
     release: (holder: Holder) =>
       changes.retryUntilAvailable(async isUnsure => {
-        const refusal = answered(await link.call('answer', api => api.release(holder)))
+        const refusal = throwIfTemporary(await link.call('answer', api => api.release(holder)))
         // Unless the store knows the outcome, an earlier attempt may have been the end of the lease.
         const isOpen = isUnsure && refusal !== '' && refusal !== ('rolled-back' satisfies RefusalReason)
         return isOpen ? ('release-unknown' satisfies RefusalReason) : refusal
@@ -144,9 +144,9 @@ export async function connectToStore(
           ...signalOptions(request),
         })
       }
-      return changes.reads(async () => answered(await link.call('change', poll)), waitMs)
+      return changes.reads(async () => throwIfTemporary(await link.call('change', poll)), waitMs)
     },
-    status: () => changes.reads(async () => answered(await link.call('answer', api => api.status()))),
+    status: () => changes.reads(async () => throwIfTemporary(await link.call('answer', api => api.status()))),
     together: (together: Together) => changes.retryUntilLeader(api => api.together(together, { timeoutMs })),
     among: (among: Among) => changes.retryUntilLeader(api => api.among(among, { timeoutMs })),
     joints: new JointCalls(host, link, changes, timeoutMs),
@@ -183,7 +183,7 @@ const refusableCalls =
     ifRepeated?: RefusalReason,
   ): Promise<string> =>
     changes.retryUntilAvailable(async isUnsure => {
-      const reply = answered(await link.call('answer', action))
+      const reply = throwIfTemporary(await link.call('answer', action))
       if (reply === '' || !isUnsure) return reply
       const refusal = new StoreRefusal(reply)
       if (refusal.reason === ifRepeated) return ''

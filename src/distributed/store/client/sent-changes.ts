@@ -17,12 +17,12 @@ import type { StoreClient } from './client.ts'
 import type { LeaderLink } from './leader-link.ts'
 import { asNotRun, inStoreWording, isTemporary, type RequestKind, withCause } from './unanswered.ts'
 import {
-  answered,
   isNotLeading,
   isOverLimit,
   isPermanent,
   isUnavailableReply,
   NOT_LEADER,
+  throwIfTemporary,
 } from './unavailable.ts'
 
 /** How long the store keeps the answers for an idle client. */
@@ -201,7 +201,7 @@ export class SentChanges {
   /** @param original - the change as its caller gave it */
   private send(change: Change, original: WithSignal<Change>): Promise<TxnReply> {
     stopIfAborted(original)
-    return this.link.call('answer', api => api.txn(change, signalOptions(original))).then(answered)
+    return this.link.call('answer', api => api.txn(change, signalOptions(original))).then(throwIfTemporary)
   }
 
   /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */

@@ -1,7 +1,7 @@
 /** The status that a store reports. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { StoreStatus, StoreV1Client } from '../protocol/store-types.ts'
-import { answered } from './unavailable.ts'
+import { throwIfTemporary } from './unavailable.ts'
 
 /** The name in the status of a store that is kept in etcd. */
 export const ETCD_STORE = 'etcd'
@@ -16,7 +16,8 @@ export async function storeStatus(api: StoreV1Client): Promise<StoreStatus> {
   try {
     return await api.status()
   } catch (error) {
-    if (error instanceof StackError && error.code === 'ERR_HOST') answered(await api.txn(EMPTY_CHANGE))
+    if (error instanceof StackError && error.code === 'ERR_HOST')
+      throwIfTemporary(await api.txn(EMPTY_CHANGE))
     throw error
   }
 }

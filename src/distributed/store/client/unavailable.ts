@@ -59,7 +59,7 @@ export const isOverLimit = (error: unknown): boolean =>
   error instanceof StoreRefusal && LIMITS.has(error.reason)
 
 /** @throws StoreRefusal if the refusal is temporary, or another member can answer instead */
-export function answered<T>(answer: T): T {
+export function throwIfTemporary<T>(answer: T): T {
   const reason = refusalReason(answer)
   if (reason !== null && TEMPORARY_REFUSALS.has(reason)) throw new StoreRefusal(reason)
   return answer

@@ -8,7 +8,7 @@
  * among a majority wins, since an earlier attempt cannot have reached a decision.
  */
 import { unreachable } from '../../../stack/base/errors.ts'
-import { allOf, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, toAll } from './sites.ts'
+import { allSites, type Envelope, type SiteSet, type SiteStep, setOf, siteCount, toAll } from './sites.ts'
 
 export const PHASES = ['idle', 'waiting', 'pre-commit', 'pre-abort', 'committed', 'aborted'] as const
 export type E3pcPhase = (typeof PHASES)[number]
@@ -81,7 +81,7 @@ const stay = (site: E3pcSite, sendAfterSync: readonly Envelope<E3pcMessage>[] = 
 const reply = (site: E3pcSite, to: number, message: E3pcMessage): Result =>
   stay(site, [{ from: site.self, to, message }])
 const broadcast = (site: E3pcSite, message: E3pcMessage): readonly Envelope<E3pcMessage>[] =>
-  toAll(site.self, allOf(site.count), message)
+  toAll(site.self, allSites(site.count), message)
 const withRecord = (site: E3pcSite, stored: Partial<E3pcRecord>): E3pcSite => ({
   ...site,
   kept: { ...site.kept, ...stored },
@@ -155,7 +155,7 @@ function countReply(site: E3pcSite, from: number, message: E3pcReply): Result {
   if (task === null) return stay(site)
   const replied = task.answered | setOf(from)
   if (task.wants === 'votes' && message.kind === 'yes') {
-    if (replied === allOf(site.count)) return prepare(site, 0, 'pre-commit')
+    if (replied === allSites(site.count)) return prepare(site, 0, 'pre-commit')
     return stay({ ...site, task: { ...task, answered: replied } })
   }
   if (task.wants === 'votes' || message.kind === 'yes' || message.round !== task.round) return stay(site)

@@ -6,7 +6,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { PeerTooOldError } from '../../../stack/base/too-old.ts'
 import type { LeaderLink, MemberAddress } from '../client/leader-link.ts'
 import { isTemporary } from '../client/unanswered.ts'
-import { answered } from '../client/unavailable.ts'
+import { throwIfTemporary } from '../client/unavailable.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import type {
   Decide,
@@ -75,7 +75,7 @@ export class LinkedPeer implements StorePeer {
       const { moves } = link
       this.usedAt = time.clock.now()
       try {
-        return answered(await link.call('answer', action))
+        return throwIfTemporary(await link.call('answer', action))
       } catch (error) {
         const hints = this.addresses.hints()
         this.learn(hints)

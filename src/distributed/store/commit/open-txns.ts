@@ -11,7 +11,7 @@ import {
 } from '../protocol/store-types.ts'
 import { reportedKeys } from '../server/reported-keys.ts'
 import type { Store } from '../server/store.ts'
-import { accessOf } from '../state/locks.ts'
+import { txnAccess } from '../state/locks.ts'
 import type { Coordinator } from './coordinator.ts'
 import type { Participant } from './participant.ts'
 import type { StoreSites } from './store-sites.ts'
@@ -77,6 +77,6 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
 const formatStore = ({ name, address, port }: StorePlace): string => `${name} (${address}:${port})`
 
 function keysOf({ txn }: Change) {
-  const { reads, writes } = accessOf(txn)
+  const { reads, writes } = txnAccess(txn)
   return reportedKeys(new Set([...writes, ...reads].map(({ start }) => start)))
 }

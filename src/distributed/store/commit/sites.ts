@@ -18,7 +18,7 @@ export type SiteSet = number
 
 export const setOf = (...sites: readonly number[]): SiteSet =>
   sites.reduce((set, site) => set | (1 << site), 0)
-export const allOf = (count: number): SiteSet => 2 ** count - 1
+export const allSites = (count: number): SiteSet => 2 ** count - 1
 export const has = (set: SiteSet, site: number): boolean => (set & (1 << site)) !== 0
 
 export function siteCount(set: SiteSet): number {

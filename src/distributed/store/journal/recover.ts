@@ -188,7 +188,7 @@ class Recovery {
 const CODES: Partial<Record<RecoveryId, ErrorCode>> = { J1: 'ERR_NOT_FOUND', J8: 'ERR_BAD_CONFIG' }
 
 export function recoveryError(id: RecoveryId, text: string): StackError {
-  return new StackError(CODES[id] ?? 'ERR_DAMAGED', `${id}: ${text}: ${RECOVERY_CASES[id].action}`, {
+  return new StackError(CODES[id] ?? 'ERR_DAMAGED', `${id}: ${text}: ${RECOVERY_CASES[id].done}`, {
     hint:
       id === 'J8'
         ? 'name the folder that belongs to it, or a new one; nothing in this one was changed'

@@ -9,7 +9,7 @@ import { MEMBERS, type Members, type Witness } from './raft-types.ts'
  * both groups must agree until the change is committed (joint consensus).
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function changed(before: Members, change: MembersChange): Members {
+export function applyMembersChange(before: Members, change: MembersChange): Members {
   const { add = [], promote = [], demote = [], remove = [] } = change
   const added = new Set(add.map(member => member.id))
   const all = [...before.all.filter(({ id }) => !added.has(id)), ...add]

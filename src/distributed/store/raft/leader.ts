@@ -2,7 +2,7 @@
 import { assert, StackError } from '../../../stack/base/errors.ts'
 import { after, type Duration, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { Answer, Question } from '../device/witness-types.ts'
-import { asOfEntry, changed, settled } from './change-members.ts'
+import { applyMembersChange, asOfEntry, settled } from './change-members.ts'
 import type { MembersChange, ReadPoint } from './core-types.ts'
 import { mayVote, writeMembers } from './members.ts'
 import type { RaftPeer } from './peer.ts'
@@ -265,7 +265,7 @@ export class Leader {
     // missing.
     if (change.witness !== undefined && (before.witness?.holders.length ?? 0) > 0)
       throw busy('the group needs its quorum device now')
-    const members = changed(before, change)
+    const members = applyMembersChange(before, change)
     for (const id of members.voters) if (!mayVote(before, id)) this.checkNewVoter(id)
     return this.appendMembers(members)
   }

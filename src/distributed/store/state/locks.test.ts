@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { seedsOf } from '../../../../test/support/run-size.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { OperationKind, type Txn } from '../protocol/store-types.ts'
-import { type Access, accessOf, Locks } from './locks.ts'
+import { type Access, Locks, txnAccess } from './locks.ts'
 
 const overlap = (ours: Access['reads'], theirs: Access['reads']): boolean =>
   ours.some(a => theirs.some(b => (b.end === null || a.start < b.end) && (a.end === null || b.start < a.end)))
@@ -25,13 +25,13 @@ it.each(seedsOf(4))('locks conflict as in a plain scan, seed %i', seed => {
   const held = new Map<string, Access>()
   const answers = new Set<boolean>()
   for (let step = 0; step < 500; step++) {
-    const [added, deleted, access] = [`t${random.below(10)}`, `t${random.below(10)}`, accessOf(txn())]
+    const [added, deleted, access] = [`t${random.below(10)}`, `t${random.below(10)}`, txnAccess(txn())]
     locks.add(added, access)
     held.set(added, access)
     locks.delete(deleted)
     held.delete(deleted)
     const asked = txn()
-    const { reads, writes } = accessOf(asked)
+    const { reads, writes } = txnAccess(asked)
     const meets = [...held.values()].some(
       other => overlap([...reads, ...writes], other.writes) || overlap(writes, other.reads),
     )

@@ -24,7 +24,7 @@ const spanOf = ({ key, end }: { readonly key: string; readonly end: string }): S
 })
 
 /** Returns all keys that a transaction may read or write, on either branch. */
-export function accessOf(txn: Txn): Access {
+export function txnAccess(txn: Txn): Access {
   const reads = txn.compares.map(spanOf)
   const writes: Span[] = []
   const add = (operation: Operation): void => {
@@ -32,7 +32,7 @@ export function accessOf(txn: Txn): Access {
     else if (operation.kind === OperationKind.PUT) writes.push(spanOf({ key: operation.put.key, end: '' }))
     else if (operation.kind === OperationKind.REMOVE) writes.push(spanOf(operation.remove))
     else {
-      const inner = accessOf(operation.txn)
+      const inner = txnAccess(operation.txn)
       reads.push(...inner.reads)
       writes.push(...inner.writes)
     }
@@ -68,7 +68,7 @@ export class Locks {
   /** Whether `txn` conflicts with a prepared transaction: both use the same key, and at least one of them writes it. */
   conflictsWith(txn: Txn): boolean {
     if (this.held.size === 0) return false
-    const { reads, writes } = accessOf(txn)
+    const { reads, writes } = txnAccess(txn)
     const { index } = this
     return overlap(reads, index.writes) || overlap(writes, index.writes) || overlap(writes, index.reads)
   }

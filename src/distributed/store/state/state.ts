@@ -24,7 +24,7 @@ import { Decisions } from './decisions.ts'
 import { checkPart, execute, executePart } from './execute.ts'
 import { History } from './history.ts'
 import { LeaseTable } from './leases.ts'
-import { accessOf, Locks } from './locks.ts'
+import { Locks, txnAccess } from './locks.ts'
 import type { SavedState } from './saved.ts'
 import { valueParts } from './saved-values.ts'
 
@@ -159,7 +159,7 @@ export class StoreState {
   private addPrepared(prepare: Prepare): void {
     const name = txnName(prepare.id)
     this.prepared.set(name, prepare)
-    this.locks.add(name, accessOf(prepare.change.txn))
+    this.locks.add(name, txnAccess(prepare.change.txn))
   }
 
   /** @returns the prepared part, whose keys are now unlocked */

@@ -9,7 +9,7 @@ import { HostDisk } from '../../../stack/machine/disk.ts'
 export type FileOpener = (path: string) => Promise<WebFile | null>
 
 /** @returns null for a path that could leave the directory, or that is hidden */
-export function namesOf(path: string): string[] | null {
+export function safePathSegments(path: string): string[] | null {
   const names = path.split(/[/\\]/).filter(name => name !== '' && name !== '.')
   return names.length === 0 || names.some(name => name.startsWith('.') || name.includes('\0')) ? null : names
 }
@@ -19,7 +19,7 @@ export function fileOpener(disk: Disk, folder: string): FileOpener {
   // Only the host's disk has symbolic links and devices.
   const served = disk instanceof HostDisk ? new ServedDirectory(folder) : null
   return async path => {
-    const names = namesOf(path)
+    const names = safePathSegments(path)
     if (names === null) return null
     return (
       served === null ? openOnDisk(disk, [folder, ...names].join('/')) : openServed(served, names)

@@ -4,7 +4,7 @@ import type { NodeConfig } from '../../../node/config/config.ts'
 import { validNodeConfig } from '../../../node/config/semantic-checks.ts'
 import type { Features } from '../../../node/features.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { nodeFileOf, withPackages } from '../service/config/node-file.ts'
+import { buildNodeFile, withPackages } from '../service/config/node-file.ts'
 import type { Assignment, NodeFile } from '../service/protocol/messages.ts'
 import type { Images } from './image.ts'
 
@@ -19,7 +19,7 @@ export async function managedConfig(
   assignment: Assignment | null,
   images: Pick<Images, 'entryOf'>,
 ): Promise<NodeConfig> {
-  const file = withPackages(assignment === null ? own : nodeFileOf(features, own, assignment), name => {
+  const file = withPackages(assignment === null ? own : buildNodeFile(features, own, assignment), name => {
     const release = assignment?.packages.find(each => each.name === name)
     if (release !== undefined) return images.entryOf(release)
     throw new StackError('ERR_NOT_FOUND', `the node has no package ${name}`, {

@@ -5,7 +5,13 @@ import { dateAndTime, sizeText } from '../../../stack/base/text/quantities.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../tools/cli/command.ts'
 import { inLine } from '../../shared/cli/remote/node-store.ts'
-import { endsWith, FilesError, isStatus, UnsupportedCredentials, withChange } from '../client/failure.ts'
+import {
+  FilesError,
+  hasFinalStatus,
+  isStatus,
+  UnsupportedCredentials,
+  withChange,
+} from '../client/failure.ts'
 import type { FileEntry, FileStat, Files, FileType } from '../client/index.ts'
 import { FileServers } from './fs-server.ts'
 
@@ -135,7 +141,7 @@ async function makeWithParents(files: Files, path: string, created: string[]): P
     created.push(path)
   } catch (error) {
     // Another client may have made it meanwhile, or an attempt whose answer was lost.
-    if (!endsWith(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error
+    if (!hasFinalStatus(error, 'NFS3ERR_EXIST') || !(await isDirectory())) throw error
   }
 }
 

@@ -13,7 +13,7 @@ import { isStatus, isUnavailable, withChange } from './failure.ts'
 import { type FileLease, FileLeases } from './file-leases.ts'
 import { fileVersion } from './file-stat.ts'
 import { Files } from './files.ts'
-import { type QueuedChange, QueuedChanges, sumOf } from './queued-changes.ts'
+import { type QueuedChange, QueuedChanges, sha256 } from './queued-changes.ts'
 import type { FilesOptions } from './server-link.ts'
 import type { FileLocation } from './walk.ts'
 
@@ -241,7 +241,7 @@ export class CachedFiles {
         this.cache(path, { bytes, version, leases: null, checkedAt })
         return version
       }
-      isUnchanged = sent.length > 0 && sent.includes(sumOf(found))
+      isUnchanged = sent.length > 0 && sent.includes(sha256(found))
     }
     if (isUnchanged) {
       // Send the newest version. Mark it as sent first: the server may store it even if no reply arrives.

@@ -65,7 +65,7 @@ interface PreparedCopy {
 
 /** Looks up the source, and changes nothing yet. */
 export async function prepareCopy(from: CopyPlace, to: CopyPlace): Promise<PreparedCopy> {
-  const [source, target] = [endOf(from, to), endOf(to, from)]
+  const [source, target] = [toEndpoint(from, to), toEndpoint(to, from)]
   const item = await source.tree.find(source.path)
   if (item === null)
     throw new StackError('ERR_NOT_FOUND', `${source.path}: there is no such file`, {
@@ -97,7 +97,7 @@ async function copyItem(
   return copy.run(item, parent, name)
 }
 
-export function endOf(location: CopyPlace, other: CopyPlace): CopyEndpoint {
+export function toEndpoint(location: CopyPlace, other: CopyPlace): CopyEndpoint {
   if (typeof location === 'string') {
     if (typeof other === 'string')
       throw new StackError('ERR_BAD_ARGUMENT', 'both places are on this host', {

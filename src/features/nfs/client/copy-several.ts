@@ -1,7 +1,14 @@
 /** Copies several sources into a directory. Files of different names go concurrently, as those of a directory do. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { type Copied, type CopyProgress, isPerFileError, withCopyOutcome } from './copy.ts'
-import { baseName, type CopyOptions, type CopyPlace, copyFiles, endOf, prepareCopy } from './copy-files.ts'
+import {
+  baseName,
+  type CopyOptions,
+  type CopyPlace,
+  copyFiles,
+  prepareCopy,
+  toEndpoint,
+} from './copy-files.ts'
 import { RunningCopies } from './running-copies.ts'
 
 const nothingCopied = (): Copied => ({ files: 0, directories: 0, bytes: 0, skipped: [], failed: [] })
@@ -13,7 +20,7 @@ export async function copyAllFiles(
   options: CopyOptions,
 ): Promise<Copied> {
   if (sources.length === 1) return copyFiles(sources[0]!, to, options)
-  const target = endOf(to, sources[0]!)
+  const target = toEndpoint(to, sources[0]!)
   if ((await target.tree.find(target.path))?.type !== 'directory')
     throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is not a directory`, {
       hint: 'several files are copied into a directory that exists: make it first',

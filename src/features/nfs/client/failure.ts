@@ -149,7 +149,7 @@ export class UnknownChange extends StackError {
 }
 
 /** As {@link isStatus}, for callers that need a state, no matter which client or attempt brought it about. */
-export const endsWith = (error: unknown, ...names: readonly StatusName[]): boolean =>
+export const hasFinalStatus = (error: unknown, ...names: readonly StatusName[]): boolean =>
   isStatus(error instanceof UnknownChange ? error.cause : error, ...names)
 
 /** Returns an error of the same class that has the outcome of a whole operation. Several calls may share the original. */

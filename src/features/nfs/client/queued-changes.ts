@@ -78,7 +78,7 @@ export class QueuedChanges {
     const change = (): QueuedChange =>
       old === undefined
         ? { bytes, base, sent: [], isSent }
-        : { bytes, base: old.base, sent: old.isSent ? [...old.sent, sumOf(old.bytes)] : old.sent, isSent }
+        : { bytes, base: old.base, sent: old.isSent ? [...old.sent, sha256(old.bytes)] : old.sent, isSent }
     await this.files.put({ path, ...change() })
     // The old version may have been sent meanwhile.
     this.set(path, change())
@@ -126,4 +126,4 @@ export class QueuedChanges {
   }
 }
 
-export const sumOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')
+export const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex')

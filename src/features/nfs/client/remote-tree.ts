@@ -4,7 +4,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { fromWireName } from '../service/protocol/names.ts'
 import { Ftype3 } from '../service/protocol/nfs3-types.ts'
 import { consistentBytes, type SourceState } from './consistent-bytes.ts'
-import { endsWith, isStatus } from './failure.ts'
+import { hasFinalStatus, isStatus } from './failure.ts'
 import { toFileStat } from './file-stat.ts'
 import type { Files } from './files.ts'
 import { readViews } from './reading.ts'
@@ -103,7 +103,7 @@ export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<Remote
     const { volume, handle } = location
     const own = childPath(path, name)
     const created = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
-      if (endsWith(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
+      if (hasFinalStatus(error, 'NFS3ERR_EXIST')) return volume.lookup(handle, name, own)
       throw error
     })
     if (created.attributes.type !== Ftype3.NF3DIR)

@@ -3,7 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { fromWireName } from '../service/protocol/names.ts'
 import { Ftype3, type NfsFh3 } from '../service/protocol/nfs3-types.ts'
-import { endsWith, withChange } from './failure.ts'
+import { hasFinalStatus, withChange } from './failure.ts'
 import type { ListedFile, Volume } from './volume.ts'
 
 /** Number of files removed concurrently. */
@@ -62,7 +62,7 @@ class Removal {
       this.hasStarted = true
     } catch (error) {
       this.hasStarted ||= error instanceof StackError && error.mayHaveRun
-      if (!endsWith(error, 'NFS3ERR_NOENT')) throw error
+      if (!hasFinalStatus(error, 'NFS3ERR_NOENT')) throw error
     }
   }
 }

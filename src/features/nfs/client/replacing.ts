@@ -5,7 +5,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { isExtended } from '../service/acl/entries.ts'
 import { dataExtents } from '../service/file/holes.ts'
 import { type Fattr3, Ftype3, type NfsFh3, Nfsstat3 } from '../service/protocol/nfs3-types.ts'
-import { endsWith, FilesError, notRegularFileError, UnknownChange, withChange } from './failure.ts'
+import { FilesError, hasFinalStatus, notRegularFileError, UnknownChange, withChange } from './failure.ts'
 import { toFileStat } from './file-stat.ts'
 import { inheritOwner } from './ownership.ts'
 import { type FileChunk, HOLE_BYTES_MIN } from './tree.ts'
@@ -95,13 +95,13 @@ async function aclAt({ volume, dir, name, path, handle }: FileSlot): Promise<Rep
     try {
       return await (times === 1 && handle !== undefined ? volume.acl(handle, path) : current())
     } catch (error) {
-      if (endsWith(error, 'NFS3ERR_NOENT')) return null
-      if (!endsWith(error, 'NFS3ERR_STALE') || times === ACL_TIMES) throw error
+      if (hasFinalStatus(error, 'NFS3ERR_NOENT')) return null
+      if (!hasFinalStatus(error, 'NFS3ERR_STALE') || times === ACL_TIMES) throw error
     }
 }
 
 function unlessForbidden(error: unknown): false {
-  if (endsWith(error, 'NFS3ERR_PERM', 'NFS3ERR_ACCES', 'NFS3ERR_INVAL', 'NFS3ERR_NOTSUPP')) return false
+  if (hasFinalStatus(error, 'NFS3ERR_PERM', 'NFS3ERR_ACCES', 'NFS3ERR_INVAL', 'NFS3ERR_NOTSUPP')) return false
   throw error
 }
 
@@ -143,7 +143,7 @@ export async function replaceByDraft(
   try {
     const created = await create(draft).catch(error => {
       if (!(error instanceof UnknownChange)) throw error
-      if (!endsWith(error, 'NFS3ERR_EXIST')) throw error.cause
+      if (!hasFinalStatus(error, 'NFS3ERR_EXIST')) throw error.cause
       return volume.lookup(dir, draft, path)
     })
     isCreated = true

@@ -4,9 +4,9 @@ import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
 import {
   type Calls,
   type LoadSeconds,
+  measureLatency,
   measureLocalCall,
   measureThroughput,
-  turns,
 } from '../../../tools/bench/harness/loads.ts'
 import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { callGrpc, serveGrpc } from '../../../tools/bench/http/grpc.ts'
@@ -57,6 +57,6 @@ serveRequests(async (question: RpcBenchRequest): Promise<unknown> => {
   client ??= await open(question.ask === 'blobs')
   const { call } = client
   return question.ask === 'turns'
-    ? turns(call, question)
+    ? measureLatency(call, question)
     : measureThroughput(call, question.inFlight, question)
 })

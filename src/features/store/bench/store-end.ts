@@ -20,9 +20,9 @@ import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
 import { HeapWatch } from '../../../tools/bench/harness/heap.ts'
 import {
   type LoadSeconds,
+  measureLatency,
   measureThroughput,
   type OneCall,
-  turns,
 } from '../../../tools/bench/harness/loads.ts'
 import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
@@ -37,7 +37,7 @@ import {
   grpcLeader,
   grpcPuts,
   grpcSettled,
-  hasAll,
+  hasCaughtUp,
   keyValues,
   localEndpoints,
   longestPause,
@@ -206,18 +206,22 @@ async function handleRequest(request: StoreBenchRequest): Promise<unknown> {
       program ??= await openStore(folder)
       return measureThroughput(putter(program), request.clients, request)
     case 'puts':
-      return turns(putter((await local()).client, request.keys), request)
+      return measureLatency(putter((await local()).client, request.keys), request)
     case 'gets':
-      return turns(getter((await local()).client, request.keys), request)
+      return measureLatency(getter((await local()).client, request.keys), request)
     case 'renewals':
       renewer ??= await connect(request.address)
       return measureThroughput(await renewal(renewer), request.inFlight, request)
     case 'together':
       return withConnection(request.own, here =>
-        withConnection(request.address, async rpc => turns(await commitCall(rpc, here, request), request)),
+        withConnection(request.address, async rpc =>
+          measureLatency(await commitCall(rpc, here, request), request),
+        ),
       )
     case 'floor':
-      return withConnection(request.address, async rpc => turns(await floorCall(rpc, folder), request))
+      return withConnection(request.address, async rpc =>
+        measureLatency(await floorCall(rpc, folder), request),
+      )
     case 'hold':
       return holdLeases(await local(), request.leases)
     case 'fill':
@@ -252,7 +256,7 @@ async function handleRequest(request: StoreBenchRequest): Promise<unknown> {
     case 'fill-members':
       return fillMembers(host!, addressesOf(request), request)
     case 'has-all':
-      return hasAll(host!, addressesOf(request), request.member)
+      return hasCaughtUp(host!, addressesOf(request), request.member)
     case 'grpc-fill':
       return grpcFill(...(await grpcEndpoints(request)), request.keys)
     case 'grpc-get':

@@ -4,7 +4,12 @@ import { HeldCredentials } from '../../../distributed/trust/certificates/held-cr
 import { enableTrust, TlsTrust } from '../../../distributed/trust/tls/enable.ts'
 import { Meter, type Window } from '../../../tools/bench/end/meter.ts'
 import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
-import { type LoadSeconds, measureThroughput, turns, warmUp } from '../../../tools/bench/harness/loads.ts'
+import {
+  type LoadSeconds,
+  measureLatency,
+  measureThroughput,
+  warmUp,
+} from '../../../tools/bench/harness/loads.ts'
 import { serveRequests } from '../../../tools/bench/harness/serve-requests.ts'
 import { callRpc, serveRpc } from '../../rpc/bench/rpc-program.ts'
 import { nodeCandidate, stackCandidate, type TlsIdentity } from './tls-candidates.ts'
@@ -58,6 +63,8 @@ serveRequests(async (question: TlsBenchRequest): Promise<unknown> => {
   const { call, end } = await callRpc(host!, server!, false)
   await warmUp(call)
   return (
-    question.ask === 'turns' ? turns(call, question) : measureThroughput(call, question.inFlight, question)
+    question.ask === 'turns'
+      ? measureLatency(call, question)
+      : measureThroughput(call, question.inFlight, question)
   ).finally(end)
 })

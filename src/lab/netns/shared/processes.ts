@@ -10,7 +10,7 @@ import { dirname, resolve } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { enterArgv } from '../../../stack/host/enter.ts'
 import { compiledFile } from '../../../stack/host/package-path.ts'
-import { endOf, endText, shareEnd } from '../../../stack/host/process/process-end.ts'
+import { endText, readProcessEnd, shareEnd } from '../../../stack/host/process/process-end.ts'
 import { BOARD_VARIABLE } from '../../../stack/machine/host.ts'
 import type { JournalSummary, LabJournal, SharedProcessRecord } from '../../state/journal.ts'
 import { endProcesses, isAlive, isPaused, spawnCommand } from '../../state/marks.ts'
@@ -111,7 +111,7 @@ export class SharedProcesses {
     journal.write({ kind: 'started', node: node.name, as: nodeStart(this.context.features, node) })
     const ended = async (): Promise<string | null> => {
       const hasDied = !isAlive(process)
-      const end = await endOf(log)
+      const end = await readProcessEnd(log)
       return hasDied || end !== null ? endText(end) : null
     }
     return { record: { pid: process.pid, startTime: process.startTime }, ended }

@@ -20,8 +20,8 @@ import {
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { StackEvent } from '../../../stack/streams/runtime.ts'
 import { LinkBreaker } from './outage.ts'
-import { macOf, packetOf, proxyReply } from './raw-frames.ts'
-import { addressOf, parseHeaders } from './raw-packets.ts'
+import { macOf, proxyReply, unwrapFrame } from './raw-frames.ts'
+import { decodeAddress, parseHeaders } from './raw-packets.ts'
 import { TrialNode } from './trial-node.ts'
 
 const ARENA_BYTES = 4 * 1024 * 1024
@@ -94,7 +94,7 @@ export class NodePair {
     const snapshot = takeSnapshot(mp)
     const frame = snapshot.bytes
     freemsg(mp)
-    const bytes = packetOf(frame)
+    const bytes = unwrapFrame(frame)
     if (bytes === null) return this.resolve(from, frame)
     const problem = this.checkers[from]!.findProblem({ ...snapshot, bytes })
     if (problem !== null) this.recordViolation(`a packet on the wire is wrong: ${problem.text}`)
@@ -110,7 +110,7 @@ export class NodePair {
     const [requester, other] = [this.nodes[from]!, this.nodes[1 - from]!]
     const proxy = proxyReply(frame, macOf(1 - from))
     const queue = this.resolutions ?? this.inFlight
-    if (proxy !== null && (this.sharesAddress || !other.stack.isLocal(addressOf(proxy.target))))
+    if (proxy !== null && (this.sharesAddress || !other.stack.isLocal(decodeAddress(proxy.target))))
       queue.push([requester, proxy.answer])
     else if (!this.sharesAddress) queue.push([other, frame])
   }

@@ -100,7 +100,7 @@ export class ProtocolBench {
   undeliveredNote(): string {
     const from = [0, 1].find(i => this.sentBy(i).length > 0 && this.inputs[1 - i]?.() === 0)
     if (from === undefined) return ''
-    const address = raw.addressOf(this.unwrap(this.sentBy(from).at(-1)!).envelope.destination)
+    const address = raw.decodeAddress(this.unwrap(this.sentBy(from).at(-1)!).envelope.destination)
     const to = formatAddress(address)
     const advice = isMulticast(address)
       ? `call port.join('${to}', link)`

@@ -18,7 +18,7 @@ export function wrapInFrame(packet: Buffer, to: Buffer, from: Buffer): Buffer {
 }
 
 /** @returns the frame's IP packet; null for ARP, NDP and MLD, which the link sends for itself */
-export function packetOf(frame: Buffer): Buffer | null {
+export function unwrapFrame(frame: Buffer): Buffer | null {
   if (frame.readUInt16BE(TYPE_OFFSET) === wire.ETHERTYPE_ARP) return null
   const packet = frame.subarray(wire.ETHERNET_HEADER_SIZE)
   const { family, icmpType } = parseHeaders(packet)

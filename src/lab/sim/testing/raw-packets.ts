@@ -24,7 +24,7 @@ export function addressBytes(text: string): Buffer {
   return family === 4 ? bytes.subarray(12) : bytes
 }
 
-export function addressOf(bytes: Buffer): IpAddress {
+export function decodeAddress(bytes: Buffer): IpAddress {
   const word = (i: number): number => bytes.readInt32BE(4 * i)
   return bytes.length === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3))
 }

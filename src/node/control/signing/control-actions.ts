@@ -40,7 +40,7 @@ export function pickFields(value: unknown, names: ReadonlySet<string>, depth = 0
 }
 
 /** The names of a structure's fields, without their values. */
-export const namesOf = (value: unknown): string[] =>
+export const fieldNames = (value: unknown): string[] =>
   isStructure(value) ? Object.keys(value).slice(0, FIELDS_MAX).map(shortText) : []
 
 /** Keys are bytes; most are UTF-8. */
@@ -112,7 +112,7 @@ export function controlAction({ target, body }: ControlCall, describeRpc: RpcDes
   const { pathname, searchParams } = new URL(target, 'http://node')
   if (PROBES.includes(pathname)) return null
   const fields = body === '' ? Object.fromEntries(searchParams) : JSON.parse(body)
-  const names = namesOf(fields?.options ?? fields?.impair)
+  const names = fieldNames(fields?.options ?? fields?.impair)
   const detail = { ...pickFields(fields, PUBLIC_FIELDS), ...(names.length === 0 ? {} : { options: names }) }
   const action = { action: `control${pathname.replaceAll('/', '.')}`, detail }
   return pathname === '/rpc' ? describeRpc(fields, action) : action

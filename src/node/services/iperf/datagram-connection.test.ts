@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { kernelNetwork } from '../../../../test/support/iperf/kernel-network.ts'
 import type { DatagramFlow } from './bulk.ts'
 import { DatagramConnection } from './datagram-connection.ts'
-import { answerTo, HELLO_BYTES, helloBytes } from './datagram-header.ts'
+import { HELLO_BYTES, helloBytes, helloReply } from './datagram-header.ts'
 
 /** A flow that keeps what is sent. */
 function flowTo(sent: Uint8Array[]): DatagramFlow {
@@ -29,7 +29,7 @@ describe('service/iperf/datagram-connection', () => {
     client.sendHello()
     far.onDatagram!(output[0]!, HELLO_BYTES)
     far.onDatagram!(output[0]!, HELLO_BYTES)
-    expect(answered).toEqual([answerTo(helloBytes(), HELLO_BYTES), answerTo(helloBytes(), HELLO_BYTES)])
+    expect(answered).toEqual([helloReply(helloBytes(), HELLO_BYTES), helloReply(helloBytes(), HELLO_BYTES)])
     for (const answer of answered) near.onDatagram!(answer, HELLO_BYTES)
     expect([connected, output.length]).toEqual([1, 1])
     client.close()

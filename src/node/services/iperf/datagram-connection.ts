@@ -2,12 +2,12 @@
 import { type Duration, milliseconds } from '../../../stack/base/time.ts'
 import type { BulkConnection, BulkTime, DatagramFlow, EndName, SenderFigures } from './bulk.ts'
 import {
-  answerTo,
   DATAGRAM_HEADER_BYTES,
   type DatagramFigures,
   DatagramMeter,
   HELLO_BYTES,
   helloBytes,
+  helloReply,
   writeHeader,
 } from './datagram-header.ts'
 
@@ -68,7 +68,7 @@ export class DatagramConnection implements BulkConnection {
     }
     // Ignore a second reply, which arrives if the hello was sent twice.
     if (this.isClient && size === HELLO_BYTES) return
-    const reply = answerTo(head, size)
+    const reply = helloReply(head, size)
     if (reply !== null) return void this.flow.send(reply, HELLO_BYTES)
     if (!this.meter.record(head, size, this.time.epochUs())) return
     this.waiting += size

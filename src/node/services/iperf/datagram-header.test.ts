@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { answerTo, DATAGRAM_HEADER_BYTES, DatagramMeter, helloBytes, writeHeader } from './datagram-header.ts'
+import {
+  DATAGRAM_HEADER_BYTES,
+  DatagramMeter,
+  helloBytes,
+  helloReply,
+  writeHeader,
+} from './datagram-header.ts'
 
 /** Datagrams with these counters, each sent and received at the times given, in microseconds. */
 function received(
@@ -27,16 +33,16 @@ describe('service/iperf/datagram-header', () => {
   })
 
   it('hello and answer mirror each other, in the byte order of who asks', () => {
-    expect(answerTo(helloBytes(), 4)).toEqual(Uint8Array.of(0x36, 0x37, 0x38, 0x39))
-    expect(answerTo(Uint8Array.of(0x36, 0x37, 0x38, 0x39), 4)).toEqual(helloBytes())
-    expect(answerTo(helloBytes(), 16)).toBeNull()
+    expect(helloReply(helloBytes(), 4)).toEqual(Uint8Array.of(0x36, 0x37, 0x38, 0x39))
+    expect(helloReply(Uint8Array.of(0x36, 0x37, 0x38, 0x39), 4)).toEqual(helloBytes())
+    expect(helloReply(helloBytes(), 16)).toBeNull()
   })
 
   it('iperf3 up to 3.11 says 123456789, in either byte order, and takes any answer', () => {
     const view = new DataView(new ArrayBuffer(4))
     for (const littleEndian of [true, false]) {
       view.setUint32(0, 123_456_789, littleEndian)
-      expect(answerTo(new Uint8Array(view.buffer), 4)).toHaveLength(4)
+      expect(helloReply(new Uint8Array(view.buffer), 4)).toHaveLength(4)
     }
   })
 

@@ -29,7 +29,7 @@ export const helloBytes = (): Uint8Array => Uint8Array.from(HELLO)
  * A server's answer to a hello, in the client's byte order; null if the datagram is not a hello. Any number counts as a
  * hello: no other datagram is that short.
  */
-export function answerTo(bytes: Uint8Array, size: number): Uint8Array | null {
+export function helloReply(bytes: Uint8Array, size: number): Uint8Array | null {
   if (size !== HELLO_BYTES) return null
   return Uint8Array.from(HELLO_REPLY.every((byte, i) => bytes[i] === byte) ? HELLO : HELLO_REPLY)
 }

@@ -5,7 +5,13 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { until } from '../../../../test/support/until.ts'
 import { findProgram } from '../privilege.ts'
-import { endOf, endRecordPath, spawnWatched, WAITER_VARIABLE, type WatchedProcess } from './process-end.ts'
+import {
+  endRecordPath,
+  readProcessEnd,
+  spawnWatched,
+  WAITER_VARIABLE,
+  type WatchedProcess,
+} from './process-end.ts'
 import { statFields } from './processes.ts'
 
 let log: string
@@ -46,7 +52,7 @@ for (const shell of SHELLS)
       ])('records the end by %s', async (script, end, text) => {
         const { record, ended } = start(['sh', '-c', `echo "it's $$" >&2; ${script}`], ...shell)
         await until(() => ended() !== null, 'the end')
-        expect([ended(), await endOf(log)]).toEqual([text, end])
+        expect([ended(), await readProcessEnd(log)]).toEqual([text, end])
         expect(readFileSync(log, 'utf8')).toMatch(
           new RegExp(`^it's ${record!.pid}\n\\S+Z info process.ended: ${text}\n$`),
         )
@@ -58,10 +64,10 @@ describe.skipIf(process.platform !== 'linux')('a watched process', () => {
   it('has no end while it runs, and none that is made up if its shell is killed too', async () => {
     const { record, ended } = start(['sleep', '600'])
     const fields = statFields(record!.pid)!
-    expect([fields[19], ended(), await endOf(log)]).toEqual([record!.startTime, null, null])
+    expect([fields[19], ended(), await readProcessEnd(log)]).toEqual([record!.startTime, null, null])
     for (const pid of [Number(fields[1]), record!.pid]) process.kill(pid, 'SIGKILL')
     await until(() => ended() !== null, 'the end')
-    expect([ended(), await endOf(log)]).toEqual(['an unknown signal or exit code', null])
+    expect([ended(), await readProcessEnd(log)]).toEqual(['an unknown signal or exit code', null])
   })
 
   it.each([
@@ -69,13 +75,13 @@ describe.skipIf(process.platform !== 'linux')('a watched process', () => {
     ['version 2', null],
   ])('has an end only in a record whose format is known: %s', async (head, end) => {
     writeFileSync(endRecordPath(log), `${head}\nended: exit code 3\n`)
-    expect(await endOf(log)).toEqual(end)
+    expect(await readProcessEnd(log)).toEqual(end)
   })
 
   it('is not mistaken if its shell starts with a warning', async () => {
     const { ended } = start(['sh', '-c', 'exit 137'], 'sh', '-c', 'echo warning >&2; exec sh "$@"', 'sh')
     await until(() => ended() !== null, 'the end')
-    expect(await endOf(log)).toEqual({ exitCode: 137 })
+    expect(await readProcessEnd(log)).toEqual({ exitCode: 137 })
   })
 
   it.skipIf(findProgram(['bash']) === null)(

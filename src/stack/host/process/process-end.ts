@@ -150,7 +150,7 @@ function shellFor(env: NodeJS.ProcessEnv): string[] {
  * @param path - of the process's log, or of its control socket beside that
  * @returns null if it runs, was not watched, or its shell was killed too
  */
-export async function endOf(path: string): Promise<ProcessEnd | null> {
+export async function readProcessEnd(path: string): Promise<ProcessEnd | null> {
   const { started, waiter, end } = readRecord(path)
   if (started === null || end !== null) return end
   const deadline = performance.now() + RECORD_MS

@@ -147,7 +147,7 @@ export class CustomConnection implements ConnectionEnd {
     if (this.handlers!.pathError) this.runner.call(this.handlers!, 'pathError', pathError(code))
     if (!this.isOpen && describePathError(code).hard) this.end('unreachable')
     else if (isFirstError && this.settings.troubleReports && this.q !== null && canputnext(this.q))
-      this.report(tpi.TROUBLE_IND)
+      this.report(tpi.SOFT_ERROR_IND)
   }
 
   /** The end of the data counts as one byte until the connection ends: only then is it known to have arrived. */

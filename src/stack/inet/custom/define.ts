@@ -6,7 +6,7 @@ import { sharedTable } from '../../base/shared-table.ts'
 import { errorLocation, isInSiteFile, recordSite, thrownMessage, withLocation } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { clearReplacedFailures } from '../../checks/code-failure.ts'
-import { madeFrom } from '../../checks/declaration.ts'
+import { withOrigin } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
 import { KINDS, type Kind, type KindName } from '../../checks/kinds.ts'
 import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
@@ -21,7 +21,7 @@ import {
   type ProtocolOptions,
   protocolHosts,
 } from '../../transport/custom.ts'
-import { isRival, refuseDuplicateName } from '../../transport/duplicate-names.ts'
+import { conflictsWith, refuseDuplicateName } from '../../transport/duplicate-names.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
@@ -175,7 +175,7 @@ function installable<Name extends 'protocol' | 'transport', D extends Definition
   }
   const procedures = { open, close: () => {}, read: { put: putnext }, write: { put: putnext } }
   const driver: DriverInfo = builtIn({ name, driver: true, hiwat: 1, lowat: 1, ...procedures })
-  return madeFrom(kind, definition, {
+  return withOrigin(kind, definition, {
     ...driver,
     kind,
     definition,
@@ -210,7 +210,7 @@ function refuseConflict(
   by: ModuleSupervisor | null,
 ): void {
   const owner = owners.get(former)
-  if (!owner || by === null || !isRival(owner, by)) return
+  if (!owner || by === null || !conflictsWith(owner, by)) return
   const hint = 'define it once for all links, or give the driver a "tunnel", which links can share'
   refuseDuplicateName(former.definition, definition, hint, [
     ` for ${owner.holderName}`,

@@ -32,8 +32,8 @@ import {
   REQUEST,
   SET,
   SHUTDOWN,
+  SOFT_ERROR,
   STREAM_CLOSED,
-  TROUBLE,
   takeText,
   URGENT,
   URGENT_DATA,
@@ -82,7 +82,7 @@ export class IpcConnection implements IpcStream {
     connection.onEnd = () => this.sendFrame(END, 0)
     connection.onWritable = () => this.drainQueue()
     connection.onUrgent = () => this.sendFrame(URGENT, (this.sent + connection.urgentAhead) | 0)
-    connection.onTrouble = (_error, code) => this.sendFrame(TROUBLE, code)
+    connection.onTrouble = (_error, code) => this.sendFrame(SOFT_ERROR, code)
     connection.onClosed = (reason, error) => {
       this.sendFrame(STREAM_CLOSED, 0, { reason, error: error === null ? null : errorSummary(error) })
       this.end()

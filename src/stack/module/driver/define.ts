@@ -6,7 +6,7 @@ import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import { driverFlush, headFlush, makeLinkInfo, makeLinkQuery, nakIoctl } from '../../checks/calls/control.ts'
 import { freemsg } from '../../checks/calls/messages.ts'
 import { getq, putnext, putq, qreply } from '../../checks/calls/queues.ts'
-import { madeFrom } from '../../checks/declaration.ts'
+import { withOrigin } from '../../checks/declaration.ts'
 import { checkDefinition, isObject, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { refusePromise } from '../../checks/runner.ts'
@@ -277,5 +277,5 @@ export function defineDriver<State, Settings = undefined>(
     }),
     ...(definition.tunnel ? { isTunnel: true } : definition.receive && { lower: lowerSide(definition) }),
   }
-  return madeFrom('driver', definition, driver)
+  return withOrigin('driver', definition, driver)
 }

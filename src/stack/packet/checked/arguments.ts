@@ -63,7 +63,7 @@ function notAnAddress(call: Call, value: unknown): Error {
  * @param position - 1 for the second address of a call, and 2 for the third
  * @returns an address that is valid until the next call
  */
-export function addressOf(
+export function addressArgument(
   call: Call,
   given: AnyPacketAddress,
   packet: PacketCursor,
@@ -103,7 +103,7 @@ export function formatAddress(address: IpAddress | string): string {
   throw misuse(formatAddress, null, `${shown(address)} is not an IP address; ${advice}`)
 }
 
-export function macOf(call: Call, given: MacAddress | string): MacAddress {
+export function macArgument(call: Call, given: MacAddress | string): MacAddress {
   if (typeof given === 'string') {
     const known = macs.get(given)
     if (known !== undefined) return known
@@ -119,7 +119,7 @@ function wrongNumber(call: Call, name: string, kind: string, value: unknown): ne
 }
 
 /** Checks the value of a field. The setter truncates it. */
-export function numberOf(call: Call, value: number, name = 'the value'): number {
+export function numberArgument(call: Call, value: number, name = 'the value'): number {
   return Number.isFinite(value) ? value : wrongNumber(call, name, 'number', value)
 }
 

@@ -11,7 +11,13 @@ import * as resize from '../resize.ts'
 import * as translate from '../translate.ts'
 import type { PacketWriter } from '../writer.ts'
 import type { PacketAccess } from './access.ts'
-import { type AnyPacketAddress, addressOf, framedArgument, integerArgument, numberOf } from './arguments.ts'
+import {
+  type AnyPacketAddress,
+  addressArgument,
+  framedArgument,
+  integerArgument,
+  numberArgument,
+} from './arguments.ts'
 import type { Packet } from './packet.ts'
 
 function edit(call: Call, packet: Packet): PacketWriter {
@@ -47,9 +53,12 @@ export function pushIp(
   protocol: number,
 ): boolean {
   const cursor = edit(pushIp, packet)
-  const from = addressOf(pushIp, source, cursor)
-  const to = addressOf(pushIp, destination, cursor, 1)
-  return afterChange(packet, headers.pushIp(cursor, from, to, numberOf(pushIp, protocol, 'protocol') & 0xff))
+  const from = addressArgument(pushIp, source, cursor)
+  const to = addressArgument(pushIp, destination, cursor, 1)
+  return afterChange(
+    packet,
+    headers.pushIp(cursor, from, to, numberArgument(pushIp, protocol, 'protocol') & 0xff),
+  )
 }
 
 /**
@@ -64,10 +73,10 @@ export function pushUdp(
   destinationPort: number,
 ): boolean {
   const cursor = edit(pushUdp, packet)
-  const from = addressOf(pushUdp, source, cursor)
-  const to = addressOf(pushUdp, destination, cursor, 1)
-  const fromPort = numberOf(pushUdp, sourcePort, 'sourcePort') & 0xffff
-  const toPort = numberOf(pushUdp, destinationPort, 'destinationPort') & 0xffff
+  const from = addressArgument(pushUdp, source, cursor)
+  const to = addressArgument(pushUdp, destination, cursor, 1)
+  const fromPort = numberArgument(pushUdp, sourcePort, 'sourcePort') & 0xffff
+  const toPort = numberArgument(pushUdp, destinationPort, 'destinationPort') & 0xffff
   return afterChange(packet, headers.pushUdp(cursor, from, to, fromPort, toPort))
 }
 
@@ -104,9 +113,9 @@ export function translateIp(
   quotedDestination: AnyPacketAddress = source,
 ): boolean {
   const cursor = editOuter(translateIp, packet)
-  const from = addressOf(translateIp, source, cursor)
-  const to = addressOf(translateIp, destination, cursor, 1)
-  const quotedTo = addressOf(translateIp, quotedDestination, cursor, 2)
+  const from = addressArgument(translateIp, source, cursor)
+  const to = addressArgument(translateIp, destination, cursor, 1)
+  const quotedTo = addressArgument(translateIp, quotedDestination, cursor, 2)
   return afterChange(packet, translate.translateIp(cursor, from, to, quotedTo))
 }
 
@@ -173,8 +182,8 @@ function emitParts(call: Call, packet: Packet, emit: ((mp: Mblk) => void) | unde
 /** Adds an outermost tag of priority 0: 802.1Q, or 802.1ad with the type 0x88a8. @returns false if it is no frame */
 export function pushVlan(packet: Packet, id: number, type: 0x8100 | 0x88a8 = 0x8100): boolean {
   const cursor = edit(pushVlan, packet)
-  numberOf(pushVlan, type, 'type')
-  return afterChange(packet, resize.pushVlan(cursor, numberOf(pushVlan, id, 'id'), type))
+  numberArgument(pushVlan, type, 'type')
+  return afterChange(packet, resize.pushVlan(cursor, numberArgument(pushVlan, id, 'id'), type))
 }
 
 /** Removes the outermost tag. @returns false if there is none */
@@ -193,6 +202,6 @@ export function setTcpOption(packet: Packet, kind: number, value: ArrayLike<numb
   const cursor = edit(setTcpOption, packet)
   if (typeof value !== 'object' || !Number.isInteger(value?.length))
     throw misuse(setTcpOption, null, `the value must be a list of bytes, not ${shown(value)}`)
-  for (let i = 0; i < value.length; i++) numberOf(setTcpOption, value[i]!, 'each byte')
+  for (let i = 0; i < value.length; i++) numberArgument(setTcpOption, value[i]!, 'each byte')
   return afterChange(packet, resize.setTcpOption(cursor, integerArgument(setTcpOption, 'kind', kind), value))
 }

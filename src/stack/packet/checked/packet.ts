@@ -9,11 +9,11 @@ import { makeRejection, makeReply, makeReturnPacket } from '../reply.ts'
 import type { PacketWriter } from '../writer.ts'
 import {
   type AnyPacketAddress,
-  addressOf,
+  addressArgument,
   framedArgument,
   integerArgument,
-  macOf,
-  numberOf,
+  macArgument,
+  numberArgument,
   packetArgument,
   payloadArgument,
   reasonArgument,
@@ -252,57 +252,61 @@ export class Packet extends PacketReader {
 
   /** Sets the source address. */
   setSource(address: AnyPacketAddress): boolean {
-    return this.edit(this.setSource).setSource(addressOf(this.setSource, address, this.cursor))
+    return this.edit(this.setSource).setSource(addressArgument(this.setSource, address, this.cursor))
   }
 
   /** Sets the destination address. With a source route or a routing header, that is only the next hop. */
   setDestination(address: AnyPacketAddress): boolean {
-    return this.edit(this.setDestination).setDestination(addressOf(this.setDestination, address, this.cursor))
+    return this.edit(this.setDestination).setDestination(
+      addressArgument(this.setDestination, address, this.cursor),
+    )
   }
 
   /** Sets the hop limit, or IPv4's time to live. */
   setHopLimit(hops: number): boolean {
-    return this.edit(this.setHopLimit).setHopLimit(numberOf(this.setHopLimit, hops))
+    return this.edit(this.setHopLimit).setHopLimit(numberArgument(this.setHopLimit, hops))
   }
 
   /** Sets the byte that holds DSCP and ECN. */
   setTrafficClass(value: number): boolean {
-    return this.edit(this.setTrafficClass).setTrafficClass(numberOf(this.setTrafficClass, value))
+    return this.edit(this.setTrafficClass).setTrafficClass(numberArgument(this.setTrafficClass, value))
   }
 
   /** Sets the source port. Returns false for SCTP, whose CRC cannot be updated. */
   setSourcePort(port: number): boolean {
-    return this.edit(this.setSourcePort).setSourcePort(numberOf(this.setSourcePort, port))
+    return this.edit(this.setSourcePort).setSourcePort(numberArgument(this.setSourcePort, port))
   }
 
   /** Sets the destination port. Returns false for SCTP, whose CRC cannot be updated. */
   setDestinationPort(port: number): boolean {
-    return this.edit(this.setDestinationPort).setDestinationPort(numberOf(this.setDestinationPort, port))
+    return this.edit(this.setDestinationPort).setDestinationPort(
+      numberArgument(this.setDestinationPort, port),
+    )
   }
 
   /** Sets TCP's sequence number. */
   setSequence(value: number): boolean {
-    return this.edit(this.setSequence).setSequence(numberOf(this.setSequence, value))
+    return this.edit(this.setSequence).setSequence(numberArgument(this.setSequence, value))
   }
 
   /** Sets TCP's acknowledgment number. */
   setAcknowledgment(value: number): boolean {
-    return this.edit(this.setAcknowledgment).setAcknowledgment(numberOf(this.setAcknowledgment, value))
+    return this.edit(this.setAcknowledgment).setAcknowledgment(numberArgument(this.setAcknowledgment, value))
   }
 
   /** Replaces TCP's flags, as in `SYN | ACK`. */
   setTcpFlags(flags: number): boolean {
-    return this.edit(this.setTcpFlags).setTcpFlags(numberOf(this.setTcpFlags, flags))
+    return this.edit(this.setTcpFlags).setTcpFlags(numberArgument(this.setTcpFlags, flags))
   }
 
   /** Sets TCP's window field, without regard to window scaling. */
   setWindow(value: number): boolean {
-    return this.edit(this.setWindow).setWindow(numberOf(this.setWindow, value))
+    return this.edit(this.setWindow).setWindow(numberArgument(this.setWindow, value))
   }
 
   /** Changes the maximum segment size that a SYN announces. It does not add the option. */
   setMss(bytes: number): boolean {
-    return this.edit(this.setMss).setMss(numberOf(this.setMss, bytes))
+    return this.edit(this.setMss).setMss(numberArgument(this.setMss, bytes))
   }
 
   /** Removes a TCP option by overwriting it with NOP options. */
@@ -314,32 +318,32 @@ export class Packet extends PacketReader {
 
   /** Sets the identifier of an ICMP echo request or reply. */
   setIcmpIdentifier(value: number): boolean {
-    return this.edit(this.setIcmpIdentifier).setIcmpIdentifier(numberOf(this.setIcmpIdentifier, value))
+    return this.edit(this.setIcmpIdentifier).setIcmpIdentifier(numberArgument(this.setIcmpIdentifier, value))
   }
 
   /** Changes the VLAN ID in the outermost tag. It does not add a tag. */
   setVlan(id: number): boolean {
-    return this.edit(this.setVlan).setVlan(numberOf(this.setVlan, id))
+    return this.edit(this.setVlan).setVlan(numberArgument(this.setVlan, id))
   }
 
   /** Sets the source address in the Ethernet header. */
   setSourceMac(mac: MacAddress | string): boolean {
-    return this.edit(this.setSourceMac).setSourceMac(macOf(this.setSourceMac, mac))
+    return this.edit(this.setSourceMac).setSourceMac(macArgument(this.setSourceMac, mac))
   }
 
   /** Sets the destination address in the Ethernet header. */
   setDestinationMac(mac: MacAddress | string): boolean {
-    return this.edit(this.setDestinationMac).setDestinationMac(macOf(this.setDestinationMac, mac))
+    return this.edit(this.setDestinationMac).setDestinationMac(macArgument(this.setDestinationMac, mac))
   }
 
   /** Sets the sender's hardware address in an ARP packet. */
   setArpSenderMac(mac: MacAddress | string): boolean {
-    return this.edit(this.setArpSenderMac).setArpSenderMac(macOf(this.setArpSenderMac, mac))
+    return this.edit(this.setArpSenderMac).setArpSenderMac(macArgument(this.setArpSenderMac, mac))
   }
 
   /** Sets the target's hardware address in an ARP packet. */
   setArpTargetMac(mac: MacAddress | string): boolean {
-    return this.edit(this.setArpTargetMac).setArpTargetMac(macOf(this.setArpTargetMac, mac))
+    return this.edit(this.setArpTargetMac).setArpTargetMac(macArgument(this.setArpTargetMac, mac))
   }
 
   /**
@@ -348,19 +352,19 @@ export class Packet extends PacketReader {
    */
   set8(at: number, value: number): boolean {
     const call = this.set8
-    return this.editAt(call, at, 1).set8(at, numberOf(call, value))
+    return this.editAt(call, at, 1).set8(at, numberArgument(call, value))
   }
 
   /** As {@link set8}, for two bytes in network order. */
   set16(at: number, value: number): boolean {
     const call = this.set16
-    return this.editAt(call, at, 2).set16(at, numberOf(call, value))
+    return this.editAt(call, at, 2).set16(at, numberArgument(call, value))
   }
 
   /** As {@link set8}, for four bytes in network order. */
   set32(at: number, value: number): boolean {
     const call = this.set32
-    return this.editAt(call, at, 4).set32(at, numberOf(call, value))
+    return this.editAt(call, at, 4).set32(at, numberArgument(call, value))
   }
 
   /** Returns the cursor for a call that changes the packet. */

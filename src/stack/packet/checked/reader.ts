@@ -11,7 +11,13 @@ import type { PacketFault } from '../layout.ts'
 import { copyPayload } from '../payload.ts'
 import type { PacketWriter } from '../writer.ts'
 import { PacketAccess } from './access.ts'
-import { type AnyPacketAddress, addressOf, framedArgument, integerArgument, macOf } from './arguments.ts'
+import {
+  type AnyPacketAddress,
+  addressArgument,
+  framedArgument,
+  integerArgument,
+  macArgument,
+} from './arguments.ts'
 import { getterOf, refuseAssignments, rejectUnknownNames } from './assignments.ts'
 
 /**
@@ -280,32 +286,34 @@ export class PacketReader {
 
   /** Whether the source is this address. */
   sourceIs(address: AnyPacketAddress): boolean {
-    return this.use(this.sourceIs).sourceIs(addressOf(this.sourceIs, address, this.cursor))
+    return this.use(this.sourceIs).sourceIs(addressArgument(this.sourceIs, address, this.cursor))
   }
 
   /** Whether the destination is this address. */
   destinationIs(address: AnyPacketAddress): boolean {
-    return this.use(this.destinationIs).destinationIs(addressOf(this.destinationIs, address, this.cursor))
+    return this.use(this.destinationIs).destinationIs(
+      addressArgument(this.destinationIs, address, this.cursor),
+    )
   }
 
   /** Whether the source in the Ethernet header is this address. */
   sourceMacIs(mac: MacAddress | string): boolean {
-    return this.use(this.sourceMacIs).sourceMacIs(macOf(this.sourceMacIs, mac))
+    return this.use(this.sourceMacIs).sourceMacIs(macArgument(this.sourceMacIs, mac))
   }
 
   /** Whether the destination in the Ethernet header is this address. */
   destinationMacIs(mac: MacAddress | string): boolean {
-    return this.use(this.destinationMacIs).destinationMacIs(macOf(this.destinationMacIs, mac))
+    return this.use(this.destinationMacIs).destinationMacIs(macArgument(this.destinationMacIs, mac))
   }
 
   /** Whether the sender of an ARP packet has this hardware address. */
   arpSenderMacIs(mac: MacAddress | string): boolean {
-    return this.use(this.arpSenderMacIs).arpSenderMacIs(macOf(this.arpSenderMacIs, mac))
+    return this.use(this.arpSenderMacIs).arpSenderMacIs(macArgument(this.arpSenderMacIs, mac))
   }
 
   /** Whether the target of an ARP packet has this hardware address. */
   arpTargetMacIs(mac: MacAddress | string): boolean {
-    return this.use(this.arpTargetMacIs).arpTargetMacIs(macOf(this.arpTargetMacIs, mac))
+    return this.use(this.arpTargetMacIs).arpTargetMacIs(macArgument(this.arpTargetMacIs, mac))
   }
 
   /** Returns the source address. It allocates memory, so prefer {@link sourceIs} on the data path. */

@@ -10,13 +10,13 @@ export interface NetCall<Options> {
 }
 
 /** Returns a non-negative number or numeric string as a number; otherwise false. */
-export function countOf(value: unknown): number | false {
+export function toCount(value: unknown): number | false {
   const count = Number(value)
   return count >= 0 ? count : false
 }
 
 export const isPath = (value: unknown): value is string =>
-  typeof value === 'string' && countOf(value) === false
+  typeof value === 'string' && toCount(value) === false
 
 /** Parses `(options[, cb])`, `(path[, cb])` or `([port][, host][, cb])`. An options object is returned uncopied. */
 export function readCall<Options extends object>(args: readonly unknown[]): NetCall<Options> {

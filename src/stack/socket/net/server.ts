@@ -9,7 +9,7 @@ import { lookupOf } from '../lookup.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
 import { TcpListener } from '../tcp/listener.ts'
 import { whileReplaced } from '../while-replaced.ts'
-import { changed, countOf, isPath, readCall } from './arguments.ts'
+import { changed, isPath, readCall, toCount } from './arguments.ts'
 import { descriptorError, listenError } from './errors.ts'
 import { ListenerHandle } from './listener-handle.ts'
 import { type NodeServer, ServedServer } from './served.ts'
@@ -119,7 +119,7 @@ export class Server extends NodeServerClass {
     const isShared = (isAnyPort || 'port' in options || isPath(path)) && isClusterWorker()
     const exclusive = { ...(isAnyPort && { port: port ?? 0 }), exclusive: true }
     const forNode = isShared
-      ? [changed(options, exclusive), countOf(args[1]) || countOf(args[2]) || 0, callback]
+      ? [changed(options, exclusive), toCount(args[1]) || toCount(args[2]) || 0, callback]
       : args
     whileReplaced(
       dns,

@@ -31,8 +31,8 @@ import {
   ORDREL_IND,
   ORDREL_REQ,
   primitiveOf,
+  SOFT_ERROR_IND,
   softErrorCode,
-  TROUBLE_IND,
   URGENT_IND,
   URGENT_REQ,
 } from '../../transport/primitives.ts'
@@ -417,7 +417,7 @@ export class TcpConnection {
   /** @param mp - consumed */
   private reportPrimitive(mp: Mblk): void {
     const primitive = primitiveOf(mp)
-    if (primitive === TROUBLE_IND) return this.reportSoftError(mp)
+    if (primitive === SOFT_ERROR_IND) return this.reportSoftError(mp)
     freemsg(mp)
     switch (primitive) {
       case CONN_CON:

@@ -9,7 +9,7 @@ import { formatRun } from '../report/tables.ts'
 import type { UserArm } from './arm-file.ts'
 import type { Figures } from './copies-arms.ts'
 import { computeFigures } from './copies-arms.ts'
-import { type CopiesMeasurements, copiesResult, findCrossover, orderOf } from './copies-report.ts'
+import { type CopiesMeasurements, classifyRatios, copiesResult, findCrossover } from './copies-report.ts'
 import type { CopiesArmId, CopiesResult } from './copies-result.ts'
 
 const BYTES = 65_536
@@ -65,10 +65,10 @@ function resultOf(arms: readonly BenchFigure[][], given: Partial<CopiesMeasureme
 
 describe('bench/copies-report', () => {
   it('an arm is faster or slower only if every round says so, and rounds are enough', () => {
-    expect(orderOf([1.1, 1.2, 1.3, 1.1, 1.01])).toBe('faster')
-    expect(orderOf([0.9, 0.8, 0.99, 0.7, 0.9])).toBe('slower')
-    expect(orderOf([1.1, 1.2, 0.99, 1.1, 1.1])).toBe('unclear')
-    expect(orderOf([1.1, 1.2, 1.3])).toBe('unclear')
+    expect(classifyRatios([1.1, 1.2, 1.3, 1.1, 1.01])).toBe('faster')
+    expect(classifyRatios([0.9, 0.8, 0.99, 0.7, 0.9])).toBe('slower')
+    expect(classifyRatios([1.1, 1.2, 0.99, 1.1, 1.1])).toBe('unclear')
+    expect(classifyRatios([1.1, 1.2, 1.3])).toBe('unclear')
   })
 
   it('(e) must beat (c) by 25 % in every round; what it does not reach is explained', () => {

@@ -208,7 +208,7 @@ function buildSeries(
 // ---- results of the rounds
 
 /** @param ratios - one per round; above 1 means faster */
-export function orderOf(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {
+export function classifyRatios(ratios: readonly number[], roundsMin = ROUNDS_MIN): ArmOrder {
   if (judge(ratios, { atLeast: 1 }, roundsMin) === 'held') return 'faster'
   return judge(ratios, { atMost: 1 }, roundsMin) === 'held' ? 'slower' : 'unclear'
 }
@@ -231,7 +231,7 @@ export function findCrossover(
     if (numerators === null || denominators === null) return []
     const ratio = compareCommon(numerators, denominators)
     const isCopied = samplesOf(figures, bytes, not, 'copiedUser')?.some(perByte => perByte >= COPIED_SHARE)
-    return [{ bytes, ratio, verdict: orderOf(ratio.samples), ...(isCopied && { isCopied }) }]
+    return [{ bytes, ratio, verdict: classifyRatios(ratio.samples), ...(isCopied && { isCopied }) }]
   })
   const contrary = ratios.findLastIndex(({ verdict, isCopied }) => verdict !== 'faster' || isCopied)
   const copyWins = ratios.findLast(({ verdict }) => verdict === 'slower')
@@ -251,7 +251,7 @@ function compareArms(
     const throughput = ratio(arm, against, 'gbitPerSecond')
     if (throughput === null) return []
     const isCopied = samplesOf(figures, scenario, arm, 'copiedAfterAll')?.some(percent => percent > 0)
-    const verdict = isCopied ? 'copied' : orderOf(throughput.samples)
+    const verdict = isCopied ? 'copied' : classifyRatios(throughput.samples)
     const user = ratio(arm, against, 'userNsPerByte')
     return [{ arm, against, step, figure: 'gbitPerSecond', ratio: throughput, verdict, user }]
   })

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { measureLocalCall, measureThroughput, turns, unlessStarved } from './loads.ts'
+import { measureLatency, measureLocalCall, measureThroughput, unlessStarved } from './loads.ts'
 
 const soon = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
@@ -17,7 +17,7 @@ describe('bench/loads', () => {
 
   it('one call at a time: at least one is timed, however short the time is', async () => {
     const none = { seconds: 0, warmupSeconds: 0 }
-    expect((await turns(soon, none)).p50Us).toBeGreaterThan(0)
+    expect((await measureLatency(soon, none)).p50Us).toBeGreaterThan(0)
     expect(measureLocalCall(none).p99Us).toBeGreaterThan(0)
   })
 
@@ -34,7 +34,7 @@ describe('bench/loads', () => {
   })
 
   it('a single round trip is missing, unless it is a trial', async () => {
-    expect((await turns(soon, { seconds: 0, warmupSeconds: 0, isTrial: false })).p50Us).toBeNaN()
+    expect((await measureLatency(soon, { seconds: 0, warmupSeconds: 0, isTrial: false })).p50Us).toBeNaN()
   })
 
   it.each([

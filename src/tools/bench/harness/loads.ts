@@ -97,7 +97,7 @@ export class RoundTrips {
 }
 
 /** Times calls made one at a time. @throws any error from a call */
-export async function turns(call: OneCall, times: LoadSeconds): Promise<LatencyResult> {
+export async function measureLatency(call: OneCall, times: LoadSeconds): Promise<LatencyResult> {
   const trips = new RoundTrips(times)
   do await call()
   while (trips.next())

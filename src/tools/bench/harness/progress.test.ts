@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { BenchProgress, timeText } from './progress.ts'
+import { BenchProgress, formatDuration } from './progress.ts'
 
 describe('bench/progress', () => {
   it('guesses until a step is done, then goes by what steps took', () => {
@@ -47,7 +47,7 @@ describe('bench/progress', () => {
   })
 
   it('minutes from sixty seconds on', () => {
-    expect(timeText(59_400)).toBe('59 s')
-    expect(timeText(125_000)).toBe('2 min 5 s')
+    expect(formatDuration(59_400)).toBe('59 s')
+    expect(formatDuration(125_000)).toBe('2 min 5 s')
   })
 })

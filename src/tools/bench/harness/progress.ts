@@ -44,7 +44,7 @@ export class BenchProgress {
     }
     const leftMs = Math.max(0, endAt - this.now())
     this.onProgress(
-      `[${this.done}/${this.steps.length}] ${text} (about ${timeText(leftMs)} left)`,
+      `[${this.done}/${this.steps.length}] ${text} (about ${formatDuration(leftMs)} left)`,
       this.done === 0,
     )
   }
@@ -66,7 +66,7 @@ export class BenchProgress {
 }
 
 /** Formats a duration as `8 s` or `2 min 5 s`. */
-export function timeText(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   const minutes = Math.floor(seconds / 60)
   return minutes === 0 ? `${seconds} s` : `${minutes} min ${seconds % 60} s`

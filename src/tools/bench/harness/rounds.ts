@@ -6,7 +6,7 @@ import type { BenchFigure } from './figures.ts'
 import type { BenchGap } from './gaps.ts'
 import type { Arm, ArmSetup, LoadTimes, ScenarioTiming } from './harness.ts'
 import { TRIAL_SECONDS } from './loads.ts'
-import { BenchProgress, type OnProgress, type PlannedStep, timeText } from './progress.ts'
+import { BenchProgress, formatDuration, type OnProgress, type PlannedStep } from './progress.ts'
 import { ROUNDS_MIN, rotated } from './statistics.ts'
 
 export interface PlannedScenario extends ScenarioTiming {
@@ -117,7 +117,7 @@ async function decide(group: ScenarioGroup, runner: ArmRunner, options: MeasureO
         return { ...scenario, arms: scenario.arms.filter(({ name }) => names.includes(name)) }
       })
     for (const { text, run } of roundSteps(open, round, options)) {
-      onProgress?.(`${text} (undecided: up to ${timeText(Math.max(0, leftMs()))} more)`)
+      onProgress?.(`${text} (undecided: up to ${formatDuration(Math.max(0, leftMs()))} more)`)
       await run(runner)
     }
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { changeOf, ROUNDS_DECISIVE, ROUNDS_DEFAULT, type RunFigure } from './changes.ts'
+import { computeChange, ROUNDS_DECISIVE, ROUNDS_DEFAULT, type RunFigure } from './changes.ts'
 
 const FIGURES: readonly RunFigure[] = ['cpuMs', 'elapsedMs', 'peakBytes']
 const runOf = (size: number): Record<RunFigure, number> => ({
@@ -14,7 +14,7 @@ function chanceOfClaim(figure: RunFigure, rounds: number, larger: number): numbe
   let sum = 0
   for (let up = 0; up <= rounds; ways *= (rounds - up) / ++up) {
     const after = Array.from({ length: rounds }, (_, round) => runOf(round < up ? 1_200 : 800))
-    const { verdict } = changeOf(figure, Array(rounds).fill(runOf(1_000)), after)
+    const { verdict } = computeChange(figure, Array(rounds).fill(runOf(1_000)), after)
     if (verdict !== 'unclear') sum += ways * larger ** up * (1 - larger) ** (rounds - up)
   }
   return sum
@@ -40,7 +40,7 @@ describe('changeOf', () => {
 
   it('names the direction, and does not claim one step of the clock', () => {
     const verdict = (before: number, after: number): string =>
-      changeOf('cpuMs', Array(16).fill(runOf(before)), Array(16).fill(runOf(after))).verdict
+      computeChange('cpuMs', Array(16).fill(runOf(before)), Array(16).fill(runOf(after))).verdict
     expect([verdict(40, 50), verdict(40, 60), verdict(60, 40)]).toEqual(['unclear', 'more', 'less'])
   })
 })

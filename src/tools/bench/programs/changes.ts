@@ -33,7 +33,7 @@ export interface FigureChange {
   readonly verdict: 'less' | 'more' | 'unclear'
 }
 
-export function changeOf(figure: RunFigure, beforeRuns: Runs, afterRuns: Runs): FigureChange {
+export function computeChange(figure: RunFigure, beforeRuns: Runs, afterRuns: Runs): FigureChange {
   const { risk, resolution } = FIGURES[figure]
   const [olds, update] = [beforeRuns.map(run => run[figure]), afterRuns.map(run => run[figure])]
   const { medianOfRatios: ratio, samples } = compare(update, olds)

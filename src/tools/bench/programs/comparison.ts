@@ -12,7 +12,7 @@ import {
 import { BenchProgress, type OnProgress } from '../harness/progress.ts'
 import { rotated } from '../harness/statistics.ts'
 import { type ChangedPlace, changedPlaces, type SourceLine } from './changed-places.ts'
-import { changeOf, type FigureChange, type RunFigure } from './changes.ts'
+import { computeChange, type FigureChange, type RunFigure } from './changes.ts'
 import { type RunSettings, type TimedRun, timedRun } from './timed-run.ts'
 
 export const SIDES = ['before', 'after'] as const
@@ -71,7 +71,7 @@ export async function comparePrograms(
     profile: profiles[side],
     runs: runs[side],
   })
-  const change = (figure: RunFigure): FigureChange => changeOf(figure, runs.before, runs.after)
+  const change = (figure: RunFigure): FigureChange => computeChange(figure, runs.before, runs.after)
   return {
     version: 1,
     rounds,

@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { GuestHelper, guestShim } from '../../../stack/host/guest/helper.ts'
 import { type GuestExit, startInGuest } from '../../../stack/host/guest/program.ts'
 import { hostError, orThrow } from '../../../stack/host/host-error.ts'
-import { timeText } from '../harness/progress.ts'
+import { formatDuration } from '../harness/progress.ts'
 import { endedChildrenMs, ProcessWatch, TICK_MS } from './process-watch.ts'
 
 /** Time that processes get to finish their work after the command has ended. */
@@ -69,7 +69,7 @@ function findRunFault(end: RunOutcome, timeoutMs: number): { message: string; hi
     }
   if (exit === null)
     return {
-      message: `did not end within ${timeText(timeoutMs)}`,
+      message: `did not end within ${formatDuration(timeoutMs)}`,
       hint: 'for a server, compare a script that starts it with "&" and then sends the load; for a long run, raise --timeout',
     }
   if (exit.status !== 0)
@@ -89,7 +89,7 @@ function findRunFault(end: RunOutcome, timeoutMs: number): { message: string; hi
     }
   if (isSettled) return null
   return {
-    message: `left ${leftRunning.join(', ')} still working ${timeText(SETTLE_MS)} after its end`,
+    message: `left ${leftRunning.join(', ')} still working ${formatDuration(SETTLE_MS)} after its end`,
     hint: 'let the command wait for that work, or end the process itself',
   }
 }

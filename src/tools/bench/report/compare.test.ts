@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { figureInfo } from '../harness/figures.ts'
 import { type Summary, summarizeSamples } from '../harness/statistics.ts'
-import { changeOf, compareRuns, formatComparison } from './compare.ts'
+import { classifyChange, compareRuns, formatComparison } from './compare.ts'
 
 const read = (path: string): unknown =>
   JSON.parse(readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8'))
@@ -23,27 +23,33 @@ const scaled = (value: unknown, by: (sample: number) => number): unknown => {
 describe('bench/compare', () => {
   it('ranges that overlap cannot be told apart', () => {
     const a = summarizeSamples([10, 11, 12, 13, 14])
-    expect(changeOf(a, summarizeSamples([13, 15, 16, 17, 18]), 'more', 0.05)).toBe('unclear')
-    expect(changeOf(a, summarizeSamples([15, 16, 17, 18, 19]), 'more', 0.05)).toBe('better')
-    expect(changeOf(a, summarizeSamples([15, 16, 17, 18, 19]), 'less', 0.05)).toBe('worse')
-    expect(changeOf(a, summarizeSamples([5, 6, 7, 8, 9]), 'less', 0.05)).toBe('better')
-    expect(changeOf(a, summarizeSamples([5, 6, 7, 8, 9]), null, 0.05)).toBe('changed')
+    expect(classifyChange(a, summarizeSamples([13, 15, 16, 17, 18]), 'more', 0.05)).toBe('unclear')
+    expect(classifyChange(a, summarizeSamples([15, 16, 17, 18, 19]), 'more', 0.05)).toBe('better')
+    expect(classifyChange(a, summarizeSamples([15, 16, 17, 18, 19]), 'less', 0.05)).toBe('worse')
+    expect(classifyChange(a, summarizeSamples([5, 6, 7, 8, 9]), 'less', 0.05)).toBe('better')
+    expect(classifyChange(a, summarizeSamples([5, 6, 7, 8, 9]), null, 0.05)).toBe('changed')
   })
 
   it('what is within the tolerance is the same, whether ranges overlap or not', () => {
     const a = summarizeSamples([100, 100.1, 100.2, 100.3, 100.4])
-    expect(changeOf(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.05)).toBe('same')
-    expect(changeOf(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.01)).toBe('better')
-    expect(changeOf(a, a, 'more', 0)).toBe('unclear')
-    expect(changeOf(a, a, 'more', 0.05)).toBe('same')
+    expect(classifyChange(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.05)).toBe('same')
+    expect(classifyChange(a, summarizeSamples([102, 102.1, 102.2, 102.3, 102.4]), 'more', 0.01)).toBe(
+      'better',
+    )
+    expect(classifyChange(a, a, 'more', 0)).toBe('unclear')
+    expect(classifyChange(a, a, 'more', 0.05)).toBe('same')
   })
 
   it('few rounds decide nothing, but a count is a count', () => {
-    expect(changeOf(summarizeSamples([10, 11, 12]), summarizeSamples([20, 21, 22]), 'more', 0.05)).toBe(
+    expect(classifyChange(summarizeSamples([10, 11, 12]), summarizeSamples([20, 21, 22]), 'more', 0.05)).toBe(
       'unclear',
     )
-    expect(changeOf(summarizeSamples([0, 0, 0]), summarizeSamples([1, 1, 1]), 'less', 0.05)).toBe('worse')
-    expect(changeOf(summarizeSamples([0, 0, 0]), summarizeSamples([0, 0, 0]), 'less', 0.05)).toBe('same')
+    expect(classifyChange(summarizeSamples([0, 0, 0]), summarizeSamples([1, 1, 1]), 'less', 0.05)).toBe(
+      'worse',
+    )
+    expect(classifyChange(summarizeSamples([0, 0, 0]), summarizeSamples([0, 0, 0]), 'less', 0.05)).toBe(
+      'same',
+    )
   })
 
   it('a report that lost a part is damaged, and the part is named', () => {

@@ -136,11 +136,11 @@ function compareFigure(
   const { better } = figureInfo(figure)
   const ratio = a.min > 0 && b.min > 0 ? b.median / a.median : null
   const range = ratio === null ? null : ([b.min / a.max, b.max / a.min] as const)
-  return { name, better, a, b, ratio, range, change: changeOf(a, b, better, tolerance) }
+  return { name, better, a, b, ratio, range, change: classifyChange(a, b, better, tolerance) }
 }
 
 /** @param tolerance - smallest relative difference that counts, from 0 to 1 */
-export function changeOf(a: Summary, b: Summary, better: Better, tolerance: number): Trend {
+export function classifyChange(a: Summary, b: Summary, better: Better, tolerance: number): Trend {
   const isCount = a.spread === 0 && b.spread === 0
   if (isCount && a.median === b.median) return 'same'
   const near = (x: number, y: number): boolean => Math.abs(x - y) <= tolerance * Math.abs(y)

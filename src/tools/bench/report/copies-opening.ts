@@ -1,7 +1,7 @@
 /** The answer of `bench copies` for the built-in arms: three sentences, and its chart. */
 
 import { formatBytes } from '../../plot/axis.ts'
-import { orderOf } from '../copies/copies-report.ts'
+import { classifyRatios } from '../copies/copies-report.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { compareCommon, median, type Ratio } from '../harness/statistics.ts'
 import { digits } from './numbers.ts'
@@ -49,7 +49,7 @@ export function openingSentences(result: CopiesResult): string[] {
   ]
 }
 
-const exceeds = ({ samples }: Ratio): boolean => orderOf(samples) === 'faster'
+const exceeds = ({ samples }: Ratio): boolean => classifyRatios(samples) === 'faster'
 
 function copySentence(result: CopiesResult, copy: Ratio | undefined): string {
   const size = formatBytes(result.messageBytes)

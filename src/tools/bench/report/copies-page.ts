@@ -4,7 +4,7 @@ import { counted } from '../../../stack/base/text/quantities.ts'
 import { formatBytes } from '../../plot/axis.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { armName } from '../copies/copies-steps.ts'
-import { timeText } from '../harness/progress.ts'
+import { formatDuration } from '../harness/progress.ts'
 import { copiesFigures, missingTexts } from './copies-figures.ts'
 import { type CopiesSummary, summarizeCopies } from './copies-summary.ts'
 import { digits } from './numbers.ts'
@@ -97,7 +97,7 @@ function machineSection({ machine, commit, commands, elapsedSeconds }: CopiesRes
       ['Putnext', `${machine.putnext}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}`],
       ['load when it began', `${digits(machine.load)}${machine.busy ? ': others were working' : ''}`],
       ['began', machine.startedAt],
-      ['took', timeText(elapsedSeconds * 1_000)],
+      ['took', formatDuration(elapsedSeconds * 1_000)],
     ],
   }
   const body = [tableMarkup(table), paragraph('To take it again:'), commandsBlock(commands)]

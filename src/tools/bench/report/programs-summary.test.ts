@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { buildProfile, type CopyProfile } from '../../copies/profile.ts'
 import type { MachineInfo } from '../harness/machine.ts'
 import { changedPlaces } from '../programs/changed-places.ts'
-import { changeOf } from '../programs/changes.ts'
+import { computeChange } from '../programs/changes.ts'
 import type { ComparedProgram, ProgramComparison } from '../programs/comparison.ts'
 import { programsPage, programsText } from './programs-report.ts'
 import { type ProgramsSummary, summarizePrograms } from './programs-summary.ts'
@@ -18,7 +18,7 @@ function profile(copies: Record<string, number>, payloadBytes: number | null = P
     calls: 1,
   }))
   return buildProfile(rows, {
-    minBytes: 256,
+    shortestBytes: 256,
     payloadBytes: payloadBytes ?? undefined,
     originOf(key) {
       const [file, line] = String(key[1]).split(':')
@@ -47,7 +47,7 @@ function comparison(
   const before = program(profile({ 'a.js:1': 1, 'a.js:2': 1 }), Array(times.length).fill(2_000))
   const after = program(now, times)
   const [cpuMs, elapsedMs, peakBytes] = (['cpuMs', 'elapsedMs', 'peakBytes'] as const).map(figure =>
-    changeOf(figure, before.runs, after.runs),
+    computeChange(figure, before.runs, after.runs),
   )
   return {
     version: 1,

@@ -2,7 +2,7 @@
  * The chart of how much longer a transfer takes than with a baseline. Its rows cannot have different baselines: callers
  * name variants, and only this file divides.
  */
-import { orderOf } from '../copies/copies-report.ts'
+import { classifyRatios } from '../copies/copies-report.ts'
 import type { CopiesArm } from '../copies/copies-result.ts'
 import { compareCommon, type Ratio } from '../harness/statistics.ts'
 import { dotPlot } from './dot-plot.ts'
@@ -40,7 +40,7 @@ export function slowdownChart(
 }
 
 /** Whether the rounds leave open which of the two takes longer. */
-const isNoise = ({ samples }: Ratio): boolean => orderOf(samples) === 'unclear'
+const isNoise = ({ samples }: Ratio): boolean => classifyRatios(samples) === 'unclear'
 const INCONCLUSIVE = verdictText('unclear')
 
 /** @param id - unique in the page */

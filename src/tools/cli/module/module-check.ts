@@ -24,7 +24,7 @@ import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { exportsOf, kindOf } from '../../../stack/checks/declaration.ts'
+import { exportsOfKind, kindOf } from '../../../stack/checks/declaration.ts'
 import type { KindName } from '../../../stack/checks/kinds.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
@@ -168,7 +168,7 @@ export function checkExports(
 ): CaseResult[] {
   const { args, out } = invocation
   const options = { source, ...complianceOptions(exported['compliance'], args.string('options')) }
-  const protocols = exportsOf<AnyProtocol>('protocol', exported)
+  const protocols = exportsOfKind<AnyProtocol>('protocol', exported)
   if (protocols.length > 0) Object.assign(options, { protocols })
   options.addresses = args.strings('address').concat(options.addresses ?? [])
   options.ports = args

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../../../entry/features.ts'
 import type { NodeFile } from '../protocol/messages.ts'
-import { nodeFileOf, packagesIn, withPackages } from './node-file.ts'
+import { buildNodeFile, packagesIn, withPackages } from './node-file.ts'
 
 const fileOf = (own: NodeFile, values: NodeFile, local: string[] = []) =>
-  nodeFileOf(FEATURES, own, { values, local })
+  buildNodeFile(FEATURES, own, { values, local })
 
-describe('nodeFileOf', () => {
+describe('buildNodeFile', () => {
   it("adds options to a node's program, which may be a package", () => {
     const file = fileOf({ services: { app: 'package:web' } }, { services: { app: { processors: 1 } } })
     expect(file).toEqual({ services: { app: { module: 'package:web', processors: 1 } } })

@@ -122,7 +122,7 @@ function linkList(links: ValueTree, own: unknown): unknown[] {
  * Returns the file with which a node runs. The centre's values override the node's own, except for {@link ownKeysOf} and
  * for the keys in `local` that the own file has. The result is not validated, and still has its `package:NAME`s.
  */
-export function nodeFileOf(
+export function buildNodeFile(
   features: Features,
   own: NodeFile,
   { values, local }: Pick<Assignment, 'values' | 'local'>,

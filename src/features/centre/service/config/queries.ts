@@ -19,7 +19,7 @@ import {
 } from './changes.ts'
 import { ALL, type ConfigGroup, parseTarget, selectorOf, targetText } from './document.ts'
 import { applyDocumentEdits, type PastChange } from './ledger.ts'
-import { longForm, nodeFileOf, ownKeysOf } from './node-file.ts'
+import { buildNodeFile, longForm, ownKeysOf } from './node-file.ts'
 import { fileEdits } from './reach.ts'
 import {
   canonicalText,
@@ -62,7 +62,7 @@ function fileOf(view: ConfigView, text: string): NodeFile {
   requireMatch(view, target)
   if (target[0] === 'groups') return view.resolver.layerOf(target).values ?? {}
   const node = nodeNamed(view, text)
-  return nodeFileOf(view.features, node.own, view.resolver.valuesOf(node))
+  return buildNodeFile(view.features, node.own, view.resolver.valuesOf(node))
 }
 
 const changeHeader = ({ number, atMs, asker: requester, approval }: PastChange) => ({
@@ -81,7 +81,7 @@ function explainValues(view: ConfigView, text: string, key: string | undefined) 
   const { resolver } = view
   const node = nodeNamed(view, text)
   const assigned = resolver.valuesOf(node)
-  const [own, file] = [longForm(node.own), longForm(nodeFileOf(view.features, node.own, assigned))]
+  const [own, file] = [longForm(node.own), longForm(buildNodeFile(view.features, node.own, assigned))]
   const keyPath = key === undefined ? [] : parseKey(key)
   const targets = resolver.targetsOf(node).reverse()
   const ownKeys = ownKeysOf(view.features, node.own, assigned.values)

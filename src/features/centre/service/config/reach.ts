@@ -6,7 +6,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { KnownNode } from '../server/parts.ts'
 import { type ConfigTarget, targetText } from './document.ts'
-import { longForm, nodeFileOf, packagesIn, runsOnlySigned } from './node-file.ts'
+import { buildNodeFile, longForm, packagesIn, runsOnlySigned } from './node-file.ts'
 import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree, withValue } from './tree.ts'
 
@@ -82,7 +82,7 @@ function standaloneProblems(values: NodeFile, checks: ChangeChecks): FilelessPro
     isTree(link) ? { name, driver: driverFor(link) } : [],
   )
   const own = { version: 1, links, trust: { root: 'root', certificate: 'certificate', key: 'key' } }
-  const file = nodeFileOf(checks.features, own, { values, local: [] })
+  const file = buildNodeFile(checks.features, own, { values, local: [] })
   // Most values are complete, and a file without mistakes is checked much faster.
   const isComplete = checks.findMistakes({ ...file, name: 'sample' }).length === 0
   const problems = isComplete ? [] : checks.findMistakes(file).filter(({ kind }) => kind !== 'missing-key')
@@ -160,7 +160,7 @@ export const fileEdits = (a: NodeFile, b: NodeFile) =>
   )
 
 function problemsWith({ own }: KnownNode, values: NodeValues, checks: ChangeChecks): string[] {
-  const file = nodeFileOf(checks.features, own, values)
+  const file = buildNodeFile(checks.features, own, values)
   return [...checks.findMistakes(file), ...missingPackages(file, checks)].map(({ text }) => text)
 }
 
@@ -187,8 +187,8 @@ export async function computeEffects(
     const ownText = JSON.stringify([runsOnlySigned(node.own), change.keys.map(key => node.own[key])])
     const effect = cached(change.effects, ownText, () => {
       const files = [
-        nodeFileOf(checks.features, node.own, before),
-        nodeFileOf(checks.features, node.own, after),
+        buildNodeFile(checks.features, node.own, before),
+        buildNodeFile(checks.features, node.own, after),
       ] as const
       const paths = fileEdits(...files).map(({ path }) => path)
       if (paths.length === 0) return null

@@ -10,7 +10,7 @@ import {
   type PowerAction,
   type PowerRequest,
 } from '../../../console/service/power/options.ts'
-import { nodeFileOf } from '../config/node-file.ts'
+import { buildNodeFile } from '../config/node-file.ts'
 import { knownNode, parseRequest } from './builtin-commands.ts'
 import type { CentreCommand, CentreContext, ConfigPart, KnownNode } from './parts.ts'
 
@@ -88,7 +88,7 @@ export class NodeMachines {
 
   private consoleOf(name: string): ConsoleAddress {
     const node = knownNode(this.centre.nodes, name)
-    const { services = {} } = nodeFileOf(this.context.features, node.own, this.config().valuesOf(node))
+    const { services = {} } = buildNodeFile(this.context.features, node.own, this.config().valuesOf(node))
     const given = Array.isArray(services) ? services.includes('console') : Object(services).console
     const parsed = v.safeParse(consoleOptions, given)
     if (!parsed.success || parsed.output === null)

@@ -3,7 +3,7 @@
 import type { MemberAddress } from '../../../../distributed/store/client/identity.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { delay } from '../../../../stack/base/delay.ts'
-import { longForm, nodeFileOf, packagesIn } from '../config/node-file.ts'
+import { buildNodeFile, longForm, packagesIn } from '../config/node-file.ts'
 import { cached } from '../config/resolver.ts'
 import { isTree, valueAt } from '../config/tree.ts'
 import type { NodeFile } from '../protocol/messages.ts'
@@ -143,7 +143,7 @@ export class UpgradeFleet {
     if (!this.facts.has(values)) this.facts.set(values, new Map())
     if (!this.shapes.has(own)) this.shapes.set(own, shapeOf(own))
     return cached(this.facts.get(values)!, this.shapes.get(own)!, () => {
-      const file = nodeFileOf(this.context.features, own, values)
+      const file = buildNodeFile(this.context.features, own, values)
       const packages = [...new Set([...packagesIn(file), PUTNEXT])].sort()
       return { packages, services: servicesIn(file), memberPort: memberPortIn(file) }
     })

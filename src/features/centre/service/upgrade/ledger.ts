@@ -3,7 +3,7 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { readRecords, recordText } from '../config/records.ts'
 import type { PackageKind, Release } from '../protocol/messages.ts'
 import type { UpgradeSummary } from './answers.ts'
-import { isOver, namesIn, type Upgrade, type UpgradeBatch } from './upgrade.ts'
+import { isFinished, namesIn, type Upgrade, type UpgradeBatch } from './upgrade.ts'
 
 const PREFIX = 'centre/upgrade/'
 const [RUNNING, BATCH, PACKAGE, PAST] = ['running', 'batch/', 'package/', 'past/']
@@ -95,7 +95,7 @@ export class UpgradeLedger {
     const changes = new Map<string, unknown>()
     const packages = new Map(this.packages)
     let { history } = this
-    if (isOver(upgrade)) {
+    if (isFinished(upgrade)) {
       changes.set(RUNNING, null)
       for (const at of batches.keys()) changes.set(numberedKey(BATCH, at), null)
       const summary = summarizeUpgrade(upgrade, nowMs)
@@ -114,7 +114,7 @@ export class UpgradeLedger {
       changes.set(PACKAGE + name, packages.get(name))
     }
     await this.write(changes, usedKey)
-    this.running = isOver(upgrade) ? null : upgrade
+    this.running = isFinished(upgrade) ? null : upgrade
     this.packages = packages
     this.history = history
   }

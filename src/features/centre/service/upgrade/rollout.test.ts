@@ -3,7 +3,7 @@ import { Prng } from '../../../../stack/base/prng.ts'
 import type { Release } from '../protocol/messages.ts'
 import { judgeRates } from './error-rates.ts'
 import { Rollout, rollBack } from './rollout.ts'
-import { isOver, namesIn, type PackageUser, sumOf, type Upgrade } from './upgrade.ts'
+import { isFinished, namesIn, type PackageUser, sumOf, type Upgrade } from './upgrade.ts'
 
 const release = (digest: string): Release => ({
   kind: 'service',
@@ -79,7 +79,7 @@ class Fleet {
     return this.upgrade.batches.map(({ nodes }) => nodes.length)
   }
 
-  run(behave: Behaviour = () => false, until = isOver): Upgrade {
+  run(behave: Behaviour = () => false, until = isFinished): Upgrade {
     for (let left = 2_000; !until(this.upgrade); left--) {
       expect(left).toBeGreaterThan(0)
       this.nowMs += 1_000

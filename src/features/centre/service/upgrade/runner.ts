@@ -9,7 +9,7 @@ import { summarizeUpgrade, type UpgradeLedger } from './ledger.ts'
 import { UpgradeProbe } from './probe.ts'
 import { Rollout } from './rollout.ts'
 import { StoreSurvey } from './store-survey.ts'
-import { isOver, namesIn, namesText, runs, type Upgrade, versionText } from './upgrade.ts'
+import { isFinished, namesIn, namesText, runs, type Upgrade, versionText } from './upgrade.ts'
 
 /** Interval between the steps of the core, in ms. */
 const STEP_MS = 250
@@ -124,7 +124,7 @@ export class UpgradeRunner {
       const text = `${next.name} ${versionText(next.to)}${next.reason === null ? '' : `: ${next.reason}`}`
       context.host.runtime.event(next.reason === null ? 'info' : 'warn', `upgrade.${next.state}`, text)
     }
-    if (isOver(next)) await this.onEnded()
+    if (isFinished(next)) await this.onEnded()
   }
 
   /** Follows a change of the ledger. */

@@ -99,7 +99,7 @@ export interface PackageUser {
 
 export type PackageUsers = ReadonlyMap<string, PackageUser>
 
-export const isOver = ({ state }: Upgrade): boolean => state === 'done' || state === 'taken-back'
+export const isFinished = ({ state }: Upgrade): boolean => state === 'done' || state === 'taken-back'
 
 export const runs = (node: PackageUser, release: Release | null): boolean =>
   node.digest === (release?.digest ?? null)

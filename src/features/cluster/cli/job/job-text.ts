@@ -39,7 +39,7 @@ export function jobText({ id, job, waitsFor, restarts }: JobReport, width: numbe
 }
 
 /** @returns null if the job has not ended */
-export function endOf({ job }: KnownJob): { readonly state: string; readonly reason: string } | null {
+export function jobOutcome({ job }: KnownJob): { readonly state: string; readonly reason: string } | null {
   if (!hasJobEnded(job)) return null
   const failed = job.tasks.find(({ exitCode }) => exitCode !== 0)
   return { state: stateOf(job), reason: failed === undefined ? '' : exitText(failed) }

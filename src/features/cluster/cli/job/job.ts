@@ -18,7 +18,7 @@ import { TaskState } from '../../service/jobs/jobs-types.ts'
 import { JOBS_PORT } from '../../service/jobs/limits.ts'
 import type { Sending } from '../../service/jobs/send-file.ts'
 import type { JobReport, JobsOverview } from '../../service/jobs/surveys.ts'
-import { endOf, endText, jobDocument, jobText } from './job-text.ts'
+import { endText, jobDocument, jobOutcome, jobText } from './job-text.ts'
 
 const HINT =
   'a node takes jobs if its file has cluster: {name: NAME, store: ADDRESS} and services: {member: true, jobs: {directory: DIRECTORY, cpus: N}}'
@@ -327,7 +327,7 @@ export const jobCancel: CommandRun = async invocation => {
       const end =
         typeof id === 'string'
           ? await (await mapreduceJobs()).cancel(invocation, id)
-          : endOf(await jobs.cancel(id))
+          : jobOutcome(await jobs.cancel(id))
       if (end === null) cancelled.push(id)
       else {
         ended.push({ id, state: end.state })

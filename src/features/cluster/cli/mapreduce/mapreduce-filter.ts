@@ -9,7 +9,7 @@ import { loadSteps } from '../../service/mapreduce/steps/load-steps.ts'
 import { chunksOf } from '../../service/mapreduce/steps/program-steps.ts'
 import { RecordFailure, recordPosition } from '../../service/mapreduce/steps/record-failure.ts'
 import type { BytesSource, Sink } from '../../service/mapreduce/task/bytes-source.ts'
-import { linesOf } from '../../service/mapreduce/task/lines.ts'
+import { readLineBatches } from '../../service/mapreduce/task/lines.ts'
 import { Merge } from '../../service/mapreduce/task/merge.ts'
 import { TaskOutput } from '../../service/mapreduce/task/output.ts'
 
@@ -40,7 +40,7 @@ const INPUT: BytesSource = {
 
 /** Wraps the input for reduce, which needs an LF after every line, including the last. */
 function withPlainLines(input: BytesSource): BytesSource {
-  const chunks = chunksOf(linesOf(input, 0, input.size), new Set())
+  const chunks = chunksOf(readLineBatches(input, 0, input.size), new Set())
   let rest: Buffer = Buffer.alloc(0)
   const read = (into: Uint8Array): number => {
     if (rest.length === 0) rest = chunks.next().value ?? rest
@@ -97,7 +97,7 @@ async function filterBy(
   if (kind === 'map') {
     const { mapper } = await loadSteps({ map: step, combine: NO_STEP, reduce: NO_STEP, folder: '.' })
     const file = env['mapreduce_map_input_file'] ?? env['map_input_file'] ?? ''
-    await mapper(linesOf(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
+    await mapper(readLineBatches(INPUT, 0, INPUT.size), output, { file, input: 0 }, new Set())
   } else {
     const { reducer } = await loadSteps({ map: NO_STEP, combine: NO_STEP, reduce: step, folder: '.' })
     await reducer(new Merge([withPlainLines(INPUT)]), output, new Set())

@@ -8,7 +8,7 @@ import { nodeClient } from '../../../../tools/cli/remote/node-target.ts'
 import { inLine } from '../../../shared/cli/remote/node-store.ts'
 import type { ProductStatus } from '../../../shared/product-types.ts'
 import { type KnownJob, knownJobs } from '../../service/mapreduce/job/known-jobs.ts'
-import { cancelJob, isOver } from '../../service/mapreduce/job/submit.ts'
+import { cancelJob, isFinished } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase } from '../../service/mapreduce/mapreduce-types.ts'
 import { type FoundCluster, findClusterStore } from '../cluster-work.ts'
 import { awaitStore, jobError, progressText, watchStates } from './mapreduce.ts'
@@ -73,7 +73,7 @@ function stateOf({ state }: KnownJob): 'waiting' | 'running' | 'done' | 'failed'
 
 function jobRow(known: KnownJob): string[] {
   const { job, spec, state } = known
-  const detail = state === null || !isOver(state) ? goingOf(known) : state.problem
+  const detail = state === null || !isFinished(state) ? goingOf(known) : state.problem
   const text = [inLine(spec.output), detail].filter(Boolean).join(': ')
   return [job, stateOf(known), 'mapreduce', counted(state?.maps.length ?? spec.maps, 'map'), text]
 }
@@ -103,7 +103,7 @@ export async function show(invocation: Invocation, job: string): Promise<void> {
   const { spec, state } = known
   const lines = [
     `job ${job}, ${stateOf(known)}: mapreduce --map ${inLine(spec.map.what)} --output ${inLine(spec.output)}`,
-    ...(state === null || !isOver(state) ? [goingOf(known)] : []),
+    ...(state === null || !isFinished(state) ? [goingOf(known)] : []),
     ...(state?.progress.problems ?? []),
   ]
   invocation.out.report(jobDocument(known), lines.join('\n'))
@@ -120,7 +120,7 @@ export async function waitFor(invocation: Invocation, job: string): Promise<unde
   const { store, name, known } = await find(invocation, job, listJobs)
   for await (const state of watchStates({ store, name, job }, invocation)) {
     if (state.phase === JobPhase.FAILED) throw jobError(state)
-    if (isOver(state)) invocation.out.report(jobDocument({ ...known, state }))
+    if (isFinished(state)) invocation.out.report(jobDocument({ ...known, state }))
   }
 }
 
@@ -132,7 +132,7 @@ export async function cancel(
   const { store, name, known } = await find(invocation, job)
   const state = await cancelJob(store, name, job)
   if (state === null) return null
-  if (isOver(state)) return { state: stateOf({ ...known, state }), reason: state.problem }
+  if (isFinished(state)) return { state: stateOf({ ...known, state }), reason: state.problem }
   throw new StackError(
     'ERR_CONFLICT',
     `job ${job} is publishing its output, and cannot be cancelled any more`,

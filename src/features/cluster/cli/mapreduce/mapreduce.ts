@@ -11,7 +11,7 @@ import { UsageError } from '../../../../tools/cli/exit-codes.ts'
 import type { LeftOut } from '../../service/mapreduce/job/inputs.ts'
 import { jobSpec } from '../../service/mapreduce/job/job-spec.ts'
 import { runSlurmJob } from '../../service/mapreduce/job/slurm.ts'
-import { cancelJob, isOver, submitJob, watchJob } from '../../service/mapreduce/job/submit.ts'
+import { cancelJob, isFinished, submitJob, watchJob } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
 import { findClusterStore } from '../cluster-work.ts'
 import { inputWarnings } from './mapreduce-inputs.ts'
@@ -143,13 +143,13 @@ async function follow({ args, out, signal }: Invocation, given: JobHandle): Prom
   let reported: readonly string[] = []
   try {
     for await (const state of watchStates(given, { out, signal })) {
-      if (!isOver(state)) out.progress(progressText(state))
+      if (!isFinished(state)) out.progress(progressText(state))
       const { problems } = state.progress
       // Skip the problem that failed the job: it is reported as the job's error.
       for (const problem of problems)
         if (!reported.includes(problem) && problem !== state.problem) out.warn(problem)
       reported = problems
-      if (!isOver(state)) continue
+      if (!isFinished(state)) continue
       return state
     }
     return null

@@ -74,7 +74,7 @@ export function plan({ jobs, histories, offers, members, revision }: PlanInput, 
     const placed = schedule(history, [...capacities.values()], revision, nowMs)
     if (placed !== null) changes.set(id, { departed: [], ...changes.get(id), id, job: placed })
     // Stop here, so that later jobs cannot starve a large one. But skip a job that this cluster can never run.
-    else if (lacking(job.order, job.submitter, capacities.values()) === null) break
+    else if (unschedulableReason(job.order, job.submitter, capacities.values()) === null) break
   }
   const ended = [...jobs].filter(([, job]) => hasJobEnded(job)).sort(([, a], [, b]) => a.endedMs - b.endedMs)
   for (const [id] of ended.slice(0, Math.max(0, ended.length - ENDED_JOBS_MAX)))
@@ -143,7 +143,7 @@ function schedule(
 const MIB = 1_048_576
 
 /** @returns why these nodes cannot run a job even when they have nothing else to do; null if they can */
-export function lacking(
+export function unschedulableReason(
   order: Order,
   submitter: string,
   capacities: Iterable<{ readonly offer: ResourceOffer }>,

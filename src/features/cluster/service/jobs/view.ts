@@ -16,7 +16,7 @@ import {
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
 import { isHealthy } from './offer-health.ts'
-import { lacking } from './plan.ts'
+import { unschedulableReason } from './plan.ts'
 import { lacksFiles } from './restarts.ts'
 import { noJob } from './stored-jobs.ts'
 
@@ -122,7 +122,7 @@ export class JobView {
     const reason = (): string => {
       if (lacksFiles(pasts)) return 'it needs a node that has its files'
       const rooms = [...this.offers.values()].map(offer => ({ offer }))
-      return lacking(job.order, job.submitter, rooms) ?? 'its turn'
+      return unschedulableReason(job.order, job.submitter, rooms) ?? 'its turn'
     }
     return { known: { id, job, waitsFor: waits ? reason() : '' }, pasts }
   }

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { asNotRun } from '../../../../distributed/store/client/unanswered.ts'
-import { answered, isUnavailable } from '../../../../distributed/store/client/unavailable.ts'
+import { isUnavailable, throwIfTemporary } from '../../../../distributed/store/client/unavailable.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { storeV1Procedures } from '../../../../distributed/store/protocol/store-types.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -27,7 +27,9 @@ export function retrying(caller: RpcCaller, { out, signal }: StoreFollower, outa
         try {
           // A request that waits for changes would hide the store's return for as long.
           const isProbe = since !== null && procedure.name === storeV1Procedures.changes.name
-          const reply = answered(await caller.call(procedure, isProbe ? { ...value, waitMs: 0 } : value))
+          const reply = throwIfTemporary(
+            await caller.call(procedure, isProbe ? { ...value, waitMs: 0 } : value),
+          )
           if (since !== null) out.note('the store answers again')
           hasAnswered = true
           return reply

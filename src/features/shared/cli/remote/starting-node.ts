@@ -19,7 +19,7 @@ export interface StartupWait {
 
 /** Retries `poll` while its target is missing but may appear soon. @throws any error from `poll` */
 export async function retryDuringStartup<T>(
-  { uptimeSeconds, signal, minMs: minMs = 0 }: StartupWait,
+  { uptimeSeconds, signal, minMs = 0 }: StartupWait,
   poll: () => Promise<T>,
 ): Promise<T> {
   const end = performance.now() + Math.max(STARTUP_MS - uptimeSeconds * 1_000, minMs)

@@ -72,7 +72,7 @@ export async function fillMembers(
 }
 
 /** Whether a member has nearly caught up with the leader. */
-export async function hasAll(
+export async function hasCaughtUp(
   host: SocketHost,
   addresses: readonly string[],
   member: number,

@@ -1,10 +1,10 @@
 /** etcd's Auth service: users, roles and tokens. */
 
 import {
-  answers,
   type CallContext,
   type GrpcMethod,
   type MethodHandler,
+  unaryHandler,
 } from '../../../../distributed/grpc/exchange.ts'
 import {
   type AuthChange,
@@ -33,7 +33,7 @@ export function authService(store: EtcdStore, callers: EtcdCallers, runtime: Run
     method: GrpcMethod<Q, A>,
     action: (request: Q, people: AuthTable, call: CallContext) => Partial<A> | Promise<Partial<A>>,
   ): MethodHandler =>
-    answers(method, async (request, call) => {
+    unaryHandler(method, async (request, call) => {
       try {
         await store.syncAuth()
         return { ...(await action(request, store.auth, call)), header: headerOf(store, 0n) }

@@ -1,6 +1,6 @@
 /** etcd's Cluster service: lists and changes the members. */
 import { isIP } from 'node:net'
-import { answers, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
+import { type MethodHandler, unaryHandler } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { asEtcdError, etcdError, failIf } from './errors.ts'
@@ -20,10 +20,10 @@ export function clusterService(store: EtcdStore): MethodHandler[] {
   }
   const membersResponse = (members: readonly EtcdMember[]) => ({ header: headerOf(store, 0n), members })
   return [
-    answers(clusterMethods.list, async ({ linearizable }) =>
+    unaryHandler(clusterMethods.list, async ({ linearizable }) =>
       membersResponse(linearizable ? await latest() : store.members),
     ),
-    answers(clusterMethods.add, async ({ peerUrls, isLearner }) => {
+    unaryHandler(clusterMethods.add, async ({ peerUrls, isLearner }) => {
       failIf(peerUrls.length === 0 || peerUrls.some(url => !PEER_URL.test(url)), 'member-bad-urls')
       const endpoint = parseEndpoint(peerUrls[0]!)
       const url = urlOf(endpoint.address, endpoint.port)
@@ -48,14 +48,14 @@ export function clusterService(store: EtcdStore): MethodHandler[] {
       const members = await latest().catch(() => store.members)
       return { ...membersResponse(members), member: requireMember(members, id) }
     }),
-    answers(clusterMethods.remove, async ({ id }) => {
+    unaryHandler(clusterMethods.remove, async ({ id }) => {
       const members = await latest()
       requireMember(members, id)
       failIf(members.length === 1, 'not-enough-members')
       await withMembershipErrors(() => membership().remove(id))
       return membersResponse(members.filter(one => one.id !== id))
     }),
-    answers(clusterMethods.update, async ({ id, peerUrls }) => {
+    unaryHandler(clusterMethods.update, async ({ id, peerUrls }) => {
       const members = await latest()
       const { peerUrls: before, name } = requireMember(members, id)
       if (peerUrls.length === before.length && peerUrls.every(url => before.includes(url)))
@@ -64,7 +64,7 @@ export function clusterService(store: EtcdStore): MethodHandler[] {
         `the address of ${name} is that of its first link: change it there, start the node again, and take it in with "putnext cluster add"`,
       )
     }),
-    answers(clusterMethods.promote, async ({ id }) => {
+    unaryHandler(clusterMethods.promote, async ({ id }) => {
       failIf(!requireMember(await latest(), id).isLearner, 'not-learner')
       // Always refuse: a learner is promoted automatically once it has caught up, so this one is still behind.
       throw etcdError('learner-behind')

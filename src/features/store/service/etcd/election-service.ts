@@ -1,10 +1,10 @@
 /** Elections and locks that the server runs for its clients: the owner of the first key in a queue leads, or has the lock. */
 
 import {
-  answers,
   type Exchange,
   type MethodHandler,
   streamingHandler,
+  unaryHandler,
 } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
 import { type KeyValue, OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
@@ -26,7 +26,7 @@ import { single } from './requests.ts'
 import { headerOf, toKeyValueMessage } from './responses.ts'
 
 export const electionService = (store: EtcdStore, callers: EtcdCallers): MethodHandler[] => [
-  answers(electionMethods.campaign, async ({ name, lease: given, value }, context) => {
+  unaryHandler(electionMethods.campaign, async ({ name, lease: given, value }, context) => {
     const {
       key,
       revision: rev,
@@ -35,13 +35,13 @@ export const electionService = (store: EtcdStore, callers: EtcdCallers): MethodH
     } = await waitInQueue(store, name, { lease: given, value }, context)
     return { header: headerOf(store, header), leader: { name, key, rev, lease } }
   }),
-  answers(electionMethods.proclaim, async ({ leader, value }) => {
+  unaryHandler(electionMethods.proclaim, async ({ leader, value }) => {
     const { key, rev, lease } = requireLeaderKey(leader)
     const { revision, result } = await done(store, changeIfSame(key, rev, value, lease))
     if (!result.succeeded) throw new GrpcError('UNKNOWN', 'election: not leader')
     return { header: headerOf(store, revision) }
   }),
-  answers(electionMethods.leader, async ({ name }) => {
+  unaryHandler(electionMethods.leader, async ({ name }) => {
     const { value, revision } = await queueHead(store, `${name}/`)
     if (value === null) throw new GrpcError('UNKNOWN', 'election: no leader')
     return { header: headerOf(store, revision), kv: toKeyValueMessage(value) }
@@ -50,7 +50,7 @@ export const electionService = (store: EtcdStore, callers: EtcdCallers): MethodH
     const permit = callers.follow(exchange)
     exchange.onRequest = ({ name }) => observe(store, name, exchange, permit)
   }),
-  answers(electionMethods.resign, async ({ leader }) => {
+  unaryHandler(electionMethods.resign, async ({ leader }) => {
     const { key, rev } = requireLeaderKey(leader)
     const { revision } = await done(store, removeIfSame(key, rev))
     return { header: headerOf(store, revision) }
@@ -105,11 +105,11 @@ function observe(
 }
 
 export const lockService = (store: EtcdStore): MethodHandler[] => [
-  answers(lockMethods.lock, async ({ name, lease }, context) => {
+  unaryHandler(lockMethods.lock, async ({ name, lease }, context) => {
     const { key, header } = await waitInQueue(store, name, { lease }, context)
     return { header: headerOf(store, header), key }
   }),
-  answers(lockMethods.unlock, async ({ key }) => {
+  unaryHandler(lockMethods.unlock, async ({ key }) => {
     const remove = { key, end: '', previous: false }
     const { revision } = await done(store, single({ kind: OperationKind.REMOVE, remove }))
     return { header: headerOf(store, revision) }

@@ -1,6 +1,6 @@
 /** etcd's KV service: reads, writes and transactions. */
 
-import { answers, type CallContext, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
+import { type CallContext, type MethodHandler, unaryHandler } from '../../../../distributed/grpc/exchange.ts'
 import {
   OperationKind,
   type OperationResult,
@@ -46,7 +46,7 @@ export function kvService(
   const checkSize = ({ requestBytes }: CallContext): void =>
     failIf(requestBytes > maxRequestBytes, 'too-large')
   return [
-    answers(kvMethods.range, async (request, context) => {
+    unaryHandler(kvMethods.range, async (request, context) => {
       const txn = single(rangeOperation(request))
       const { header, result } =
         request.rangeEnd !== ''
@@ -56,20 +56,20 @@ export function kvService(
             : await runOne(txn)
       return result.kind === OperationKind.RANGE ? rangeResponse(result.range, header) : {}
     }),
-    answers(kvMethods.put, async (request, context) => {
+    unaryHandler(kvMethods.put, async (request, context) => {
       checkSize(context)
       const { header, result } = await runOne(single(putOperation(request)))
       const previous = result.kind === OperationKind.PUT ? result.put.previous : null
       return { header, prevKv: previous === null ? null : toKeyValueMessage(previous) }
     }),
-    answers(kvMethods.deleteRange, async (request, context) => {
+    unaryHandler(kvMethods.deleteRange, async (request, context) => {
       checkSize(context)
       const { header, result } = first(await large.remove(request, context).catch(rethrow))
       if (result.kind !== OperationKind.REMOVE) return {}
       const { removed: deleted, previous } = result.remove
       return { header, deleted, prevKvs: previous.map(toKeyValueMessage) }
     }),
-    answers(kvMethods.txn, async (request, context) => {
+    unaryHandler(kvMethods.txn, async (request, context) => {
       checkSize(context)
       const txn = parseTxn(request, maxTxnOperations)
       const { revision, result } = await (hasRanges(txn) && isReadOnly(txn)
@@ -77,7 +77,7 @@ export function kvService(
         : done(store, txn))
       return txnResponse(result, headerOf(store, revision))
     }),
-    answers(kvMethods.compact, async ({ revision }) => {
+    unaryHandler(kvMethods.compact, async ({ revision }) => {
       await store.compact(revision).catch(rethrow)
       return { header: headerOf(store) }
     }),

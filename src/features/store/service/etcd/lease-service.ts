@@ -1,6 +1,6 @@
 /** etcd's Lease service. Times are in seconds. */
 
-import { answers, type MethodHandler, streamingHandler } from '../../../../distributed/grpc/exchange.ts'
+import { type MethodHandler, streamingHandler, unaryHandler } from '../../../../distributed/grpc/exchange.ts'
 import type { TimedLease } from '../../../../distributed/store/server/leases-by-id.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
@@ -23,7 +23,7 @@ async function leaseTimeToLive(store: EtcdStore, id: bigint): Promise<TimedLease
 
 export function leaseService(store: EtcdStore): MethodHandler[] {
   return [
-    answers(leaseMethods.grant, async ({ ttl: requestedTtl, id }) => {
+    unaryHandler(leaseMethods.grant, async ({ ttl: requestedTtl, id }) => {
       failIf(requestedTtl > TTL_SECONDS_MAX, 'ttl-too-large')
       const ttl = requestedTtl < TTL_SECONDS_MIN ? TTL_SECONDS_MIN : requestedTtl
       try {
@@ -32,7 +32,7 @@ export function leaseService(store: EtcdStore): MethodHandler[] {
         throw asEtcdError(error)
       }
     }),
-    answers(leaseMethods.revoke, async ({ id }) => {
+    unaryHandler(leaseMethods.revoke, async ({ id }) => {
       try {
         await store.revoke(id)
       } catch (error) {
@@ -71,7 +71,7 @@ export function leaseService(store: EtcdStore): MethodHandler[] {
         check()
       }
     }),
-    answers(leaseMethods.timeToLive, async ({ id, keys }) => {
+    unaryHandler(leaseMethods.timeToLive, async ({ id, keys }) => {
       const seen = await leaseTimeToLive(store, id)
       const header = headerOf(store)
       if (seen === null) return { header, id, ttl: -1n }
@@ -83,7 +83,7 @@ export function leaseService(store: EtcdStore): MethodHandler[] {
         keys: keys ? [...seen.keys].sort() : [],
       }
     }),
-    answers(leaseMethods.leases, () => ({
+    unaryHandler(leaseMethods.leases, () => ({
       header: headerOf(store),
       leases: store.leases.map(id => ({ id })),
     })),

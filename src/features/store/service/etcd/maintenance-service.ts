@@ -1,10 +1,10 @@
 /** Maintenance requests from an operator to a member. */
 import { createHash } from 'node:crypto'
 import {
-  answers,
   type Exchange,
   type MethodHandler,
   streamingHandler,
+  unaryHandler,
 } from '../../../../distributed/grpc/exchange.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import { savepointsSeenXdr, undoCountsXdr } from '../../../../distributed/store/protocol/store-types.ts'
@@ -25,7 +25,7 @@ const BLOB_BYTES = 32 * 1024
 
 export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandler[] {
   return [
-    answers(maintenanceMethods.status, () => {
+    unaryHandler(maintenanceMethods.status, () => {
       const { leader, applied, history } = store
       const index = BigInt(applied.index)
       const bytes = BigInt(history.bytes)
@@ -42,8 +42,8 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
       }
     }),
     // There is no alarm to clear: the store refuses changes while the disk is full, and recovers by itself.
-    answers(maintenanceMethods.alarm, () => ({ header: headerOf(store) })),
-    answers(maintenanceMethods.defragment, async () => {
+    unaryHandler(maintenanceMethods.alarm, () => ({ header: headerOf(store) })),
+    unaryHandler(maintenanceMethods.defragment, async () => {
       try {
         await store.save()
       } catch (error) {
@@ -51,11 +51,11 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
       }
       return {}
     }),
-    answers(maintenanceMethods.hash, async (_, context) => ({
+    unaryHandler(maintenanceMethods.hash, async (_, context) => ({
       header: headerOf(store),
       hash: await pacer.run(hashHistory(store.history, store.revision), () => context.isCancelled),
     })),
-    answers(maintenanceMethods.hashKv, async ({ revision: requestedRevision }, context) => {
+    unaryHandler(maintenanceMethods.hashKv, async ({ revision: requestedRevision }, context) => {
       const { revision, compactedRevision, history } = store
       failIf(requestedRevision > 0n && requestedRevision <= compactedRevision, 'compacted')
       failIf(requestedRevision > revision, 'future')
@@ -74,7 +74,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
         sendSnapshot(store, exchange, pacer).catch(error => exchange.end(asEtcdError(error)))
       }
     }),
-    answers(savepointsMethod, async request => {
+    unaryHandler(savepointsMethod, async request => {
       const xdr = new XdrBytes()
       try {
         const known = xdr.decode(undoCountsXdr, request.xdr)
@@ -85,7 +85,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): MethodHandle
         throw asEtcdError(error)
       }
     }),
-    answers(maintenanceMethods.moveLeader, async ({ targetId }) => {
+    unaryHandler(maintenanceMethods.moveLeader, async ({ targetId }) => {
       failIf(store.leader !== store.member, 'not-leader')
       const target = store.members.find(({ id }) => id === targetId)
       failIf(target === undefined || target.isLearner, 'bad-transferee')

@@ -1,7 +1,7 @@
 /** Serves a store through the etcd API: gRPC, and JSON over HTTP/1.1, on one port. */
 
 import type { Server } from 'node:http'
-import { answers, type MethodHandler } from '../../../../distributed/grpc/exchange.ts'
+import { type MethodHandler, unaryHandler } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcServer } from '../../../../distributed/grpc/server.ts'
 import { ELECTION_MS } from '../../../../distributed/store/replication/replica.ts'
 import { RefusedConnections } from '../../../../node/services/admission.ts'
@@ -213,5 +213,5 @@ function createServices(
     ...maintenanceService(store, pacer),
     ...authService(store, callers, runtime),
   ].map(served => withPermissions(audited(served, runtime, callers), store, callers))
-  return [...services, answers(predecessorsMethod, () => ({ ids: store.predecessors }))]
+  return [...services, unaryHandler(predecessorsMethod, () => ({ ids: store.predecessors }))]
 }

@@ -22,7 +22,7 @@ import {
   ORDREL_IND,
   ORDREL_REQ,
   primitiveOf,
-  TROUBLE_IND,
+  SOFT_ERROR_IND,
   URGENT_IND,
   URGENT_REQ,
 } from '../../../transport/primitives.ts'
@@ -194,9 +194,9 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
    * Reports a soft error to the program, ahead of any unread data (RFC 9293 §3.9.1.8, SHLD-9, SHLD-25).
    * @param code - an ICMP error code, or 0
    */
-  trouble(code: number): void {
+  onSoftError(code: number): void {
     if (this.silent) return
-    const mp = makePrimitive(this.arena, TROUBLE_IND, code)
+    const mp = makePrimitive(this.arena, SOFT_ERROR_IND, code)
     if (mp === null) return
     mp.type = M_PCPROTO
     putnext(this.q, mp)

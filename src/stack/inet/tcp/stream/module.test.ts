@@ -21,7 +21,7 @@ import {
   ORDREL_IND,
   ORDREL_REQ,
   primitiveOf,
-  TROUBLE_IND,
+  SOFT_ERROR_IND,
   URGENT_IND,
 } from '../../../transport/primitives.ts'
 import { InetStack } from '../../stack.ts'
@@ -37,7 +37,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [CONN_CON]: 'CONN_CON',
   [ORDREL_IND]: 'ORDREL_IND',
   [URGENT_IND]: 'URGENT_IND',
-  [TROUBLE_IND]: 'TROUBLE_IND',
+  [SOFT_ERROR_IND]: 'SOFT_ERROR_IND',
 }
 
 let t: TestRuntime
@@ -222,7 +222,7 @@ describe('inet/tcp/module: trouble (RFC 9293 §3.8.3, §3.9.1.8)', () => {
 
   it('SHLD-9, MUST-20 (R1): the program, the log and IP hear of it; the log once in a second', () => {
     const { streams, link } = lose(true)
-    expect(streams.map(heard)).toEqual([['TROUBLE_IND'], ['TROUBLE_IND']])
+    expect(streams.map(heard)).toEqual([['SOFT_ERROR_IND'], ['SOFT_ERROR_IND']])
     const reported = t.events.filter(({ name }) => name === 'tcp.trouble')
     expect(reported.length).toBe(1)
     expect(reported[0]!.text).toMatch(/^10\.0\.0\.2:\d+-10\.0\.0\.1:1: what is sent is not acknowledged$/)

@@ -10,7 +10,7 @@ import { until } from '../../../../../../test/support/until.ts'
 import { PACKAGE_ROOT } from '../../../../../stack/host/package-path.ts'
 import { statFields } from '../../../../../stack/host/process/processes.ts'
 import { titleWithSkipReason } from '../../../../../stack/host/testing/requirements.ts'
-import { codeOf } from '../job/code-files.ts'
+import { collectCode } from '../job/code-files.ts'
 import { type GivenJob, jobSpec, parseStep } from '../job/job-spec.ts'
 import type { PinnedSpec } from '../job/pinned-spec.ts'
 import type { JobSpec } from '../mapreduce-types.ts'
@@ -79,7 +79,7 @@ it.each([
   for (const name of ['map', 'table', 'log.sh', 'lib.js']) write(name, '')
   write('main.mjs', "require('./lib'); import 'node:fs'")
   fs.chmodSync(write('tool', ''), 0o755)
-  expect(codeOf([parseStep(command)], folder).files.map(({ path }) => path)).toEqual(names.map(at))
+  expect(collectCode([parseStep(command)], folder).files.map(({ path }) => path)).toEqual(names.map(at))
 })
 
 describe.skipIf(!isBuilt)(titleWithSkipReason('tasks on threads', isBuilt ? '' : 'dist is not built'), () => {

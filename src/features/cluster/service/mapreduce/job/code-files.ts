@@ -19,7 +19,7 @@ const BEFORE_SCRIPT =
 const SYSTEM = /^\/(?:usr|s?bin|lib\w*|nix|dev|proc|sys)\//
 
 /** @param folder - working directory of programs */
-export function codeOf(steps: readonly Step[], folder: string): JobCode {
+export function collectCode(steps: readonly Step[], folder: string): JobCode {
   const paths = new Set(
     steps.flatMap(({ kind, what: label }) =>
       kind === StepKind.MODULE ? [label] : kind === StepKind.PROGRAM ? scriptsOf(label, folder) : [],

@@ -9,7 +9,7 @@ import { existsAlready } from '../host/output.ts'
 import { REDUCES_MAX, TRIES } from '../limits.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 import { parseJobStep } from '../steps/functions.ts'
-import { codeOf } from './code-files.ts'
+import { collectCode } from './code-files.ts'
 import { filesOf, type InputOptions } from './inputs.ts'
 import type { PinnedSpec } from './pinned-spec.ts'
 
@@ -100,7 +100,7 @@ export function jobSpec(given: GivenJob): JobSpec {
     map,
     reduce,
     combine,
-    code: codeOf([map, combine, reduce], process.cwd()),
+    code: collectCode([map, combine, reduce], process.cwd()),
     files: files.map(file => ({ ...file, recorded: versionOf(file.path, file.size, blockBytes) })),
     output,
     folder: process.cwd(),

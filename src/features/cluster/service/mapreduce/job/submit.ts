@@ -110,7 +110,7 @@ export async function* watchJob(store: StoreClient, cluster: string, job: string
   if (first !== undefined) {
     const state = xdr.decode(jobStateXdr, first.value)
     yield state
-    if (isOver(state)) return
+    if (isFinished(state)) return
   }
   const ofSpec = specKey(cluster, job)
   if (!range.values.some(({ key }) => key === ofSpec))
@@ -123,13 +123,14 @@ export async function* watchJob(store: StoreClient, cluster: string, job: string
     if (reported !== undefined) {
       const state = xdr.decode(jobStateXdr, reported.now.value)
       yield state
-      if (isOver(state)) return
+      if (isFinished(state)) return
     } else if (changes.some(({ now }) => now.key === ofSpec && now.createRevision === 0n))
       throw new StackError('ERR_NOT_FOUND', `the job ${job} was cancelled`)
   }
 }
 
-export const isOver = ({ phase }: JobState): boolean => phase === JobPhase.DONE || phase === JobPhase.FAILED
+export const isFinished = ({ phase }: JobState): boolean =>
+  phase === JobPhase.DONE || phase === JobPhase.FAILED
 
 /**
  * Removes a job from the store. A running job stops and produces no output. A job that is done keeps its output.
@@ -149,7 +150,7 @@ export async function removeJob(store: StoreClient, cluster: string, job: string
 
 /** Stops a job, so that it produces no output. @returns null if it did; the job's state if it is too late for that */
 export const cancelJob = (store: StoreClient, cluster: string, job: string): Promise<JobState | null> =>
-  removeUnless(store, cluster, job, state => state.phase === JobPhase.ENDING || isOver(state))
+  removeUnless(store, cluster, job, state => state.phase === JobPhase.ENDING || isFinished(state))
 
 function removeUnless(
   store: StoreClient,

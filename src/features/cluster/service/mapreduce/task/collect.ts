@@ -1,6 +1,6 @@
 /** Buffers a map task's emitted records until they are written as sorted runs. */
 
-import { BUFFERED_RECORDS_MAX, HELD_BYTES_MAX } from '../limits.ts'
+import { BUFFERED_BYTES_MAX, BUFFERED_RECORDS_MAX } from '../limits.ts'
 import { currentRecord } from '../steps/current-record.ts'
 import { checkSynchronous, type Emit, type ReduceFunction } from '../steps/functions.ts'
 import { type Fold, type FoldNumber, foldNumber, foldTwo, notNumber } from '../steps/numbers.ts'
@@ -67,7 +67,7 @@ export class FoldCollector implements Collector {
 
   spillIfFull(): void {
     const { table, cells } = this
-    if (table.used >= HELD_BYTES_MAX || table.count + cells.size >= BUFFERED_RECORDS_MAX) this.flush()
+    if (table.used >= BUFFERED_BYTES_MAX || table.count + cells.size >= BUFFERED_RECORDS_MAX) this.flush()
   }
 
   line(bytes: Buffer, from: number, to: number): void {

@@ -65,7 +65,7 @@ export const boundsOf = (source: BytesSource, start: number, end: number): [from
  * @param position - where a line begins
  * @throws StackError `ERR_MSG_TOO_LONG` for a line that is too long, `ERR_BAD_ARGUMENT` for UTF-16 and UTF-32
  */
-export function* linesOf(source: BytesSource, position: number, stop: number): Generator<Lines> {
+export function* readLineBatches(source: BytesSource, position: number, stop: number): Generator<Lines> {
   let buffer = Buffer.allocUnsafe(CHUNK_BYTES)
   /** Bytes at the start of the buffer that were read before: a line that has not ended yet. */
   let retainedCount = 0

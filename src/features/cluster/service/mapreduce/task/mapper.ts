@@ -5,7 +5,7 @@ import { checkSynchronous, type Emit, type Functions, type Origin } from '../ste
 import { RecordFailure } from '../steps/record-failure.ts'
 import { decodeText } from '../text.ts'
 import type { BytesSource } from './bytes-source.ts'
-import { eachLine, type Lines, linesOf, nextLine } from './lines.ts'
+import { eachLine, type Lines, nextLine, readLineBatches } from './lines.ts'
 
 /** Receives the output of a map or reduce step. */
 export interface RecordSink {
@@ -109,11 +109,11 @@ export async function findFailing(
     let middle = nextLine(source, Math.floor((start + stop) / 2))
     if (middle >= stop) middle = nextLine(source, start)
     if (middle >= stop) break
-    if (await fails(linesOf(source, start, middle))) stop = middle
+    if (await fails(readLineBatches(source, start, middle))) stop = middle
     else start = middle
   }
-  if (!(await fails(linesOf(source, start, stop)))) return null
-  const [line] = linesOf(source, start, stop)
+  if (!(await fails(readLineBatches(source, start, stop)))) return null
+  const [line] = readLineBatches(source, start, stop)
   let text = ''
   if (line !== undefined) eachLine(line, (begin, end) => (text ||= decodeText(line.bytes, begin, end)))
   return { position: start, text }

@@ -1,7 +1,7 @@
 /** Records of a map task, in memory until they are sorted and written as a run for each output. */
 
 import { compareKeys, partitionOf } from '../keys.ts'
-import { BUFFERED_RECORDS_MAX, HELD_BYTES_MAX } from '../limits.ts'
+import { BUFFERED_BYTES_MAX, BUFFERED_RECORDS_MAX } from '../limits.ts'
 import { decodeText, printable } from '../text.ts'
 import type { Sink } from './bytes-source.ts'
 import { KeyOrder } from './key-order.ts'
@@ -35,7 +35,7 @@ export class Records {
   }
 
   get isFull(): boolean {
-    return this.lines.size >= HELD_BYTES_MAX || this.count >= BUFFERED_RECORDS_MAX
+    return this.lines.size >= BUFFERED_BYTES_MAX || this.count >= BUFFERED_RECORDS_MAX
   }
 
   /** @throws StackError `ERR_BAD_ARGUMENT` for a key with a tab, or a line end */

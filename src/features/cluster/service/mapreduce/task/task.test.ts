@@ -6,7 +6,7 @@ import { type Functions, shellWordIn } from '../steps/functions.ts'
 import { programCombine, programMapper, programReducer } from '../steps/program-steps.ts'
 import { decodeText, encode } from '../text.ts'
 import { MemorySource, type Sink } from './bytes-source.ts'
-import { eachLine, linesOf } from './lines.ts'
+import { eachLine, readLineBatches } from './lines.ts'
 import { type JobSteps, type MapResult, runMap, runReduce, stepsOf } from './task.ts'
 
 class Memory implements Sink {
@@ -398,7 +398,8 @@ describe('values and keys stay as they are', () => {
     }
     const sizes: number[] = []
     const pipe = { size: Number.POSITIVE_INFINITY, read, close: () => {} }
-    for (const batch of linesOf(pipe, 0, pipe.size)) eachLine(batch, (from, to) => sizes.push(to - from))
+    for (const batch of readLineBatches(pipe, 0, pipe.size))
+      eachLine(batch, (from, to) => sizes.push(to - from))
     expect(sizes).toEqual(Array.from({ length: 300 }, () => 9_999))
   })
 })

@@ -7,7 +7,7 @@ import type { Fold } from '../steps/numbers.ts'
 import { RecordFailure } from '../steps/record-failure.ts'
 import { type BytesSource, PartSource, type Sink } from './bytes-source.ts'
 import { type Collector, type Combine, combineBy, FoldCollector, RecordCollector } from './collect.ts'
-import { boundsOf, type Lines, linesOf } from './lines.ts'
+import { boundsOf, type Lines, readLineBatches } from './lines.ts'
 import { findFailing, functionMapper, type Mapper, type RecordSink } from './mapper.ts'
 import { Merge } from './merge.ts'
 import { TaskOutput } from './output.ts'
@@ -78,7 +78,7 @@ export async function runMap(steps: JobSteps, order: MapOrder, sink: Sink): Prom
   try {
     if (reduces > 0) return await mapToRuns(steps, order, sink, [from, to], skipped)
     const output = new TaskOutput(sink)
-    await steps.mapper(withProgress(linesOf(input, from, to), order), output, order.origin, skipped)
+    await steps.mapper(withProgress(readLineBatches(input, from, to), order), output, order.origin, skipped)
     output.flush()
     return { parts: [], hottest: { key: '', records: 0 }, size: output.size }
   } catch (error) {
@@ -100,7 +100,7 @@ async function mapToRuns(
   const { reduces, origin, input } = order
   const collector: Collector =
     fold === null ? new RecordCollector(reduces, combine, runs) : new FoldCollector(fold, reduces, runs)
-  const batches = withProgress(linesOf(input, from, to), order, () => collector.spillIfFull())
+  const batches = withProgress(readLineBatches(input, from, to), order, () => collector.spillIfFull())
   await mapper(batches, collector, origin, skip)
   await collector.flush()
   return { parts: runs.parts, hottest: runs.hottest, size: runs.size }
