@@ -58,7 +58,7 @@ const lists = (2 * 8 * CONNECTIONS * 9) / 8
 const idle = (weight() - before - lists) / 2 / CONNECTIONS
 const held = near.connections.concat(far.connections)
 const established = held.filter(tcb => tcb.state === ESTABLISHED).length
-const records = held.filter(tcb => tcb.flight !== null || tcb.intake !== null).length
+const records = held.filter(tcb => tcb.flight !== null || tcb.rcv !== null).length
 const { blocksInUse } = arena.state()
 
 const waiting = 20_000

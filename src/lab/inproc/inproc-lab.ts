@@ -28,7 +28,12 @@ import type { FaultState } from '../file/events/differences.ts'
 import { readEvent } from '../file/events/events.ts'
 import type { Partition } from '../file/events/partition.ts'
 import { plainEvents, undoEvents } from '../file/events/plain-events.ts'
-import { chosenConnections, type NodeTraffic, readTraffic, trafficOfEvent } from '../file/events/traffic.ts'
+import {
+  chosenConnections,
+  readTraffic,
+  type TrafficSelector,
+  trafficOfEvent,
+} from '../file/events/traffic.ts'
 import { supervisorOf } from '../file/feature-settings.ts'
 import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wireLinkName, wiresOf } from '../file/inproc-wiring.ts'
@@ -439,7 +444,7 @@ export class InprocLab {
     await play(event, this, this.options.say ?? (() => {}))
   }
 
-  private resetConnections(traffic: NodeTraffic): void {
+  private resetConnections(traffic: TrafficSelector): void {
     if (this.paused.has(traffic.node))
       throw new StackError('ERR_BUSY', `${traffic.node} is paused, and this fault acts in its stack`, {
         hint: `resume it first, with "continue ${traffic.node}"`,

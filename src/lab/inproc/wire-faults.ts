@@ -13,7 +13,7 @@ import type { Stream } from '../../stack/streams/stream.ts'
 import { showsOpening } from '../file/deferring.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { checkPartition, groupOf, type Partition } from '../file/events/partition.ts'
-import type { NodeTraffic, TrafficFault } from '../file/events/traffic.ts'
+import type { TrafficFault, TrafficSelector } from '../file/events/traffic.ts'
 import {
   impairOf,
   impairSteps,
@@ -119,7 +119,7 @@ export class WireFaults {
   }
 
   /** @param event - `cut`, `join`, `impair` or `clear` @throws StackError `ERR_BAD_CONFIG` */
-  changeTraffic(traffic: NodeTraffic, event: LabEvent): void {
+  changeTraffic(traffic: TrafficSelector, event: LabEvent): void {
     const node = this.nodeOf(traffic.node)
     this.traffic = withTrafficEvent(this.traffic, traffic, event, node)
     if (node !== null) applyTraffic(this.topology, this.wires, this.traffic, node)

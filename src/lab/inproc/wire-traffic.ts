@@ -4,7 +4,7 @@ import { SharedNumber } from '../../stack/base/shared-number.ts'
 import { checkQueues, customQueuesOf } from '../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { setTrafficModules } from '../base/traffic-modules.ts'
-import { type NodeTraffic, type TrafficFault, trafficName } from '../file/events/traffic.ts'
+import { type TrafficFault, type TrafficSelector, trafficName } from '../file/events/traffic.ts'
 import { faultAfter, linksOfTraffic, trafficImpairs } from '../file/events/traffic-faults.ts'
 import { type PlannedWire, wireLinkName, wiresAt } from '../file/inproc-wiring.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
@@ -12,7 +12,7 @@ import type { LabEvent, Topology } from '../topology/topology.ts'
 /** @param node - the traffic's node; null if it does not run @returns the faults after the event */
 export function withTrafficEvent(
   faults: readonly TrafficFault[],
-  traffic: NodeTraffic,
+  traffic: TrafficSelector,
   event: LabEvent,
   node: Node | null,
 ): TrafficFault[] {

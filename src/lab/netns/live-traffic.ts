@@ -1,7 +1,7 @@
 /** Faults of chosen traffic in namespaces. A stack runs them on its own links, and the cable process on a kernel host's. */
 import { ControlClient } from '../../node/control/client.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
-import { type NodeTraffic, trafficName } from '../file/events/traffic.ts'
+import { type TrafficSelector, trafficName } from '../file/events/traffic.ts'
 import {
   faultAfter,
   linksOfTraffic,
@@ -16,7 +16,11 @@ import type { RunningLab } from './running-lab.ts'
 import { TRAFFIC_FAULT, type TrafficRecord, trafficFaults } from './traffic-journal.ts'
 
 /** @throws StackError `ERR_BAD_CONFIG` */
-export async function changeTraffic(lab: RunningLab, traffic: NodeTraffic, event: LabEvent): Promise<void> {
+export async function changeTraffic(
+  lab: RunningLab,
+  traffic: TrafficSelector,
+  event: LabEvent,
+): Promise<void> {
   const { node } = traffic
   const faults = trafficFaults(lab.topology, lab.summary().faults)
   const faultKey = `${TRAFFIC_FAULT}${trafficName(traffic)}`

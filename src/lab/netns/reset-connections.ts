@@ -3,14 +3,14 @@ import { ControlClient } from '../../node/control/client.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { resetKernelConnections } from '../../stack/host/netlink/socket-resets.ts'
-import { chosenConnections, type NodeTraffic, trafficName } from '../file/events/traffic.ts'
+import { chosenConnections, type TrafficSelector, trafficName } from '../file/events/traffic.ts'
 import { isHere } from '../topology/placement.ts'
 import { notRunning, processState } from './node-faults.ts'
 import type { RunningLab } from './running-lab.ts'
 import { CONNECTIONS_RESET, type TrafficRecord } from './traffic-journal.ts'
 
 /** @throws StackError `ERR_NOT_FOUND` if the node does not run, `ERR_BUSY` if it is a paused stack */
-export async function resetConnectionsOf(lab: RunningLab, traffic: NodeTraffic): Promise<void> {
+export async function resetConnectionsOf(lab: RunningLab, traffic: TrafficSelector): Promise<void> {
   const { node } = traffic
   if (!isHere(lab.topology, node)) return
   const [state, isStack] = [processState(lab, node), lab.node(node).kind !== 'linux']

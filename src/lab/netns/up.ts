@@ -9,6 +9,7 @@ import { callGuarded } from '../../stack/base/rethrow.ts'
 import { counted } from '../../stack/base/text/quantities.ts'
 import { loadShim, type Shim } from '../../stack/host/shim.ts'
 import { stepThrough } from '../base/long-work.ts'
+import { explainIfDiskFull } from '../state/disk-full.ts'
 import {
   JOURNAL_VERSION,
   type JournalEntry,
@@ -20,7 +21,6 @@ import { LabDirectory } from '../state/lab-directory.ts'
 import { removeEndNote } from '../state/launcher-state.ts'
 import { isAlive, labMark, recordOf } from '../state/marks.ts'
 import { refuseOldLab } from '../state/old-lab.ts'
-import { explainIfDiskFull } from '../state/state-space.ts'
 import { endsHere, isSpread, nodesHere } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'

@@ -8,9 +8,9 @@
 import { closeSync, fstatSync, openSync, writeFileSync } from 'node:fs'
 import { cableEnds, type KernelObject, kernelObjectKey } from '../file/kernel-objects.ts'
 import type { LabNode } from '../topology/topology.ts'
+import { stateWriteError } from './disk-full.ts'
 import { CHECKPOINT_BYTES, JournalReplay } from './journal-checkpoint.ts'
 import { JournalLines } from './journal-lines.ts'
-import { stateWriteError } from './state-space.ts'
 
 /** One line of the journal. `us` is the time at which a fault began, on the host's monotonic clock. @sealed */
 export type JournalEntry =

@@ -25,11 +25,11 @@ import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { makeStateDirectory, SOCKET_PATH_BYTES_HERE } from '../../stack/host/socket-file.ts'
 import { hostsOf, hostsText, resolvText } from '../file/hosts.ts'
 import type { Topology } from '../topology/topology.ts'
+import { explainIfDiskFull } from './disk-full.ts'
 import { foreignLab, ownOrigin } from './foreign-lab.ts'
 import { type JournalEntry, LabJournal, type ProcessRecord, readSummary } from './journal.ts'
 import { checkpointPath } from './journal-checkpoint.ts'
 import { isAlive } from './marks.ts'
-import { explainIfDiskFull } from './state-space.ts'
 
 const JOURNAL = 'journal'
 /** Added to the path of a node's control socket: the folder of the certificate that it got by joining. */

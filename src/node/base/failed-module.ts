@@ -23,7 +23,7 @@ export const withFailures = <Failure extends FailedModule>(
   failedModules: readonly Failure[],
 ): { failedModules?: readonly Failure[] } => (failedModules.length === 0 ? {} : { failedModules })
 
-export const isOnLink = ({ isOpen, isStopped }: FailedModule): boolean => isOpen || isStopped
+export const affectsDataPath = ({ isOpen, isStopped }: FailedModule): boolean => isOpen || isStopped
 
 /** A node has one failure of each kind of code for each of these names. */
 export const failureName = ({ module, stream }: ModuleFailure): string => `${module} on ${stream}`

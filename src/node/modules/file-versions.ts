@@ -126,26 +126,26 @@ function queryFor(edits: readonly [string, FileState][]): string {
 }
 
 /** The URLs of the files that must be loaded again, by real path. */
-function renamedIn(root: string, files: Files, main: string | undefined): Map<string, string> {
+function reloadUrlsFor(root: string, files: Files, main: string | undefined): Map<string, string> {
   // A package would mix its new entry with old inner files, and the main file would run the program again.
   const own = new Map(
     files.entries().filter(([real]) => real === root || !(real === main || isInstalled(real))),
   )
   const edits = [...own].filter(([real, state]) => real === main || isEdited(real, state))
-  const renamed = new Map<string, string>()
+  const reloadUrls = new Map<string, string>()
   for (const real of edits.length > 0 ? own.keys() : []) {
     const reached = importClosure(real, file => own.get(file))
     const causes = edits.filter(([file]) => reached.has(file))
-    if (causes.length > 0) renamed.set(real, plainUrl(real) + queryFor(causes))
+    if (causes.length > 0) reloadUrls.set(real, plainUrl(real) + queryFor(causes))
   }
-  return renamed
+  return reloadUrls
 }
 
 /** By real path. Nodes that start together wait for the same answer. */
-const firstChecks = new Map<string, Promise<void>>()
+const priorImportChecks = new Map<string, Promise<void>>()
 
 /** Counts a file as edited if the program may have imported an earlier text of it. */
-async function checkFirst(real: string): Promise<void> {
+async function checkPriorImport(real: string): Promise<void> {
   // A file that is moved into place keeps its modification time.
   const isRewritten = (statSync(real, { throwIfNoEntry: false })?.ctimeMs ?? 0) >= startedMs()
   if (!(await wasImported(real))) return
@@ -167,16 +167,18 @@ export async function importCurrent(
   for (const [file, state] of files) firstStates.getOrInsert(file, state)
   // The program's main file may be waiting for this very import, at its top level.
   if (real === main) importedByProgram.add(real)
-  else if (isNew && !renamedIn(real, files, main).has(real)) firstChecks.set(real, checkFirst(real))
-  await firstChecks.get(real)
-  const renamed = renamedIn(real, files, main)
-  for (const [file, url] of renamed) {
+  else if (isNew && !reloadUrlsFor(real, files, main).has(real))
+    priorImportChecks.set(real, checkPriorImport(real))
+  await priorImportChecks.get(real)
+  const reloadUrls = reloadUrlsFor(real, files, main)
+  for (const [file, url] of reloadUrls) {
     // Node keeps CommonJS by its path, whatever the query.
     if (!versionedUrls.has(url) && file !== main) delete createRequire(file).cache[file]
     versionedUrls.add(url)
   }
-  if (renamed.size > 1) importTogether(new Map(renamed.entries().map(([file, url]) => [plainUrl(file), url])))
-  const version = versionOf(real, files, file => renamed.get(file) ?? plainUrl(file))
+  if (reloadUrls.size > 1)
+    redirectImports(new Map(reloadUrls.entries().map(([file, url]) => [plainUrl(file), url])))
+  const version = versionOf(real, files, file => reloadUrls.get(file) ?? plainUrl(file))
   onVersion(version)
   return importNamed(real, version.url)
 }
@@ -189,9 +191,9 @@ const resolve: ResolveHookSync = (name, context, next) => {
 
 /**
  * Makes the `import` statements of a reloaded file reach the versions that were loaded with it.
- * @param renamed - the new URL of each file that is loaded again, by its plain URL
+ * @param reloadUrls - the new URL of each file that is loaded again, by its plain URL
  */
-function importTogether(renamed: ReadonlyMap<string, string>): void {
+function redirectImports(reloadUrls: ReadonlyMap<string, string>): void {
   if (targets.size === 0) registerHooks({ resolve })
-  for (const url of renamed.values()) targets.getOrInsert(url, renamed)
+  for (const url of reloadUrls.values()) targets.getOrInsert(url, reloadUrls)
 }

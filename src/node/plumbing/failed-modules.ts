@@ -9,7 +9,7 @@ import {
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
-import { type FailedModule, type FailureChoice, failureName, isOnLink } from '../base/failed-module.ts'
+import { affectsDataPath, type FailedModule, type FailureChoice, failureName } from '../base/failed-module.ts'
 import { formatFailure } from '../base/failure-words.ts'
 
 /** Longest reason in a report, in characters. The node's log has all of it. */
@@ -47,7 +47,7 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
 
 /** One line for each failure that has stopped a link, or left it without the module. */
 export const linkFailureTexts = (runtime: Runtime): string[] =>
-  failedModulesOf(runtime).filter(isOnLink).map(formatFailure)
+  failedModulesOf(runtime).filter(affectsDataPath).map(formatFailure)
 
 /** Forgets failures, and opens the links that they had stopped. @returns them as they were */
 export function dismissOn(runtime: Runtime, choice: FailureChoice): FailedModule[] {
@@ -64,7 +64,9 @@ export function mergeFailures(lists: readonly (readonly FailedModule[])[]): Fail
   for (const one of lists.flat()) {
     const key = `${one.noun} ${failureName(one)}`
     const first = united.get(key)
-    const count = isOnLink(one) ? Math.max(first?.count ?? 0, one.count) : (first?.count ?? 0) + one.count
+    const count = affectsDataPath(one)
+      ? Math.max(first?.count ?? 0, one.count)
+      : (first?.count ?? 0) + one.count
     united.set(key, { ...(first ?? one), count })
   }
   return [...united.values()]

@@ -6,7 +6,7 @@ import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import type { Runtime, StackWatcher } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import { isOnLink } from '../base/failed-module.ts'
+import { affectsDataPath } from '../base/failed-module.ts'
 import { FAILED_ROLE, failureMarks } from '../base/failure-words.ts'
 import { failedModulesOf } from '../plumbing/failed-modules.ts'
 import type { ConnectionEntry, EventEntry } from './entries.ts'
@@ -157,7 +157,7 @@ export class StackProbe implements StackWatcher {
     this.failures = runtime.failures.list()
     const marked = [...runtime.roles].flatMap(([part, { role }]) => (role?.[1] === FAILED_ROLE ? part : []))
     // All threads have the failures of links.
-    const own = failedModulesOf(runtime).filter(one => !(runtime.siblings?.index && isOnLink(one)))
+    const own = failedModulesOf(runtime).filter(one => !(runtime.siblings?.index && affectsDataPath(one)))
     for (const mark of failureMarks(marked, own)) runtime.markRole(mark)
   }
 

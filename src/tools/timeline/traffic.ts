@@ -1,7 +1,7 @@
 /** Cuts and impairments that name a port or two nodes in place of a link. */
 
 import type { Outline } from '../../node/watch/entries.ts'
-import { type NodeTraffic, splitTraffic } from '../../node/watch/traffic-name.ts'
+import { parseSelector, type TrafficSelector } from '../../node/watch/traffic-selector.ts'
 import type { TrafficState } from './api-types.ts'
 import type { FaultCondition, FaultSpec, LabCondition } from './conditions.ts'
 
@@ -9,18 +9,21 @@ import type { FaultCondition, FaultSpec, LabCondition } from './conditions.ts'
 export type PacketPorts = readonly [source: number, destination: number]
 
 /** @returns null for a link */
-export const parseTraffic = ({ nodes, links }: Outline, target: string): NodeTraffic | null =>
+export const parseTraffic = ({ nodes, links }: Outline, target: string): TrafficSelector | null =>
   links.some(({ name }) => name === target)
     ? null
-    : splitTraffic(target, name => nodes.some(one => one.name === name))
+    : parseSelector(target, name => nodes.some(one => one.name === name))
 
 /** True if a fault acts on the packets that its node sends (`isOut`), or else on those that it receives. */
-export const actsOn = ({ options: { from } }: FaultSpec, { node }: NodeTraffic, isOut: boolean): boolean =>
-  from === undefined || (from === node) === isOut
+export const actsOn = (
+  { options: { from } }: FaultSpec,
+  { node }: TrafficSelector,
+  isOut: boolean,
+): boolean => from === undefined || (from === node) === isOut
 
 /** True if packets from one node to another belong to the traffic. @param ports - null for any */
 export function matchesTraffic(
-  { node, peer, port }: NodeTraffic,
+  { node, peer, port }: TrafficSelector,
   from: string,
   to: string,
   ports: PacketPorts | null,
@@ -30,7 +33,7 @@ export function matchesTraffic(
 }
 
 /** The faults of one target, each once if both directions have it. @param all - by their beginnings */
-function statesOf(target: string, traffic: NodeTraffic, all: readonly FaultCondition[]): TrafficState[] {
+function statesOf(target: string, traffic: TrafficSelector, all: readonly FaultCondition[]): TrafficState[] {
   return (['cut', 'impair'] as const).flatMap(kind => {
     const [into, out] = [false, true].map(isOut =>
       all.findLast(one => one.kind === kind && actsOn(one.fault, traffic, isOut)),

@@ -5,7 +5,7 @@ import type { LabAction, LabEvent, LabLink, Topology } from '../../topology/topo
 import { startingWaves } from '../dependencies.ts'
 import { impairOf, impairSteps, type LinkImpairment } from '../impairments.ts'
 import type { Partition } from './partition.ts'
-import { type NodeTraffic, type TrafficFault, trafficName } from './traffic.ts'
+import { type TrafficFault, type TrafficSelector, trafficName } from './traffic.ts'
 
 /** Each fault of a node, in words and with the action that ends it. */
 const NODE_FAULTS = {
@@ -62,7 +62,7 @@ export const impairEvents = (link: LabLink): UntimedEvent[] =>
 
 /** The events that give some traffic exactly these values. They begin with those for the packets to its node. */
 export function trafficImpairEvents(
-  traffic: NodeTraffic,
+  traffic: TrafficSelector,
   into: LabLink['impair'],
   out: LabLink['impair'],
 ): UntimedEvent[] {

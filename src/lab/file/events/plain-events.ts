@@ -16,7 +16,7 @@ import {
   undoDifference,
 } from './differences.ts'
 import { refuseIneffectiveValues } from './ineffective-values.ts'
-import { type NodeTraffic, trafficName, trafficOfEvent } from './traffic.ts'
+import { type TrafficSelector, trafficName, trafficOfEvent } from './traffic.ts'
 
 /** @throws StackError `ERR_BAD_CONFIG` if the kept and the new values do not go together */
 export function plainEvents(event: LabEvent, topology: Topology, state: () => FaultState): LabEvent[] {
@@ -55,7 +55,11 @@ function expandKeep({ targets, options, restartsTrace }: LabEvent, state: FaultS
   }))
 }
 
-function expandTrafficKeep({ options }: LabEvent, traffic: NodeTraffic, state: FaultState): UntimedEvent[] {
+function expandTrafficKeep(
+  { options }: LabEvent,
+  traffic: TrafficSelector,
+  state: FaultState,
+): UntimedEvent[] {
   const { from, keep: _, ...values } = options
   const target = trafficName(traffic)
   const before = state.traffic?.find(one => trafficName(one) === target)

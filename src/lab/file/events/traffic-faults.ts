@@ -9,9 +9,9 @@ import { type LabEvent, type LabLink, linksOf, nodeOf, type Topology } from '../
 import { mergeValues } from './plain-events.ts'
 import {
   addressesOfNode,
-  type NodeTraffic,
   type TrafficDirection,
   type TrafficFault,
+  type TrafficSelector,
   trafficName,
 } from './traffic.ts'
 
@@ -25,7 +25,7 @@ const isFaultFree = ({ isCut, impair }: TrafficDirection): boolean => !isCut && 
  */
 export function faultAfter(
   faults: readonly TrafficFault[],
-  traffic: NodeTraffic,
+  traffic: TrafficSelector,
   { action, options: { from, ...values } }: LabEvent,
 ): TrafficFault | null {
   const before = faults.find(one => trafficName(one) === trafficName(traffic))

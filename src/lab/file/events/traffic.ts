@@ -1,5 +1,5 @@
 /** Targets of faults that name some of a node's traffic in place of a link: `db:5432`, `app--db:5432` and `app--db`. */
-import { type NodeTraffic, splitTraffic } from '../../../node/watch/traffic-name.ts'
+import { parseSelector, type TrafficSelector } from '../../../node/watch/traffic-selector.ts'
 import { addressBytes, addressText } from '../../../stack/base/address/address.ts'
 import type { ConnectionFilter } from '../../../stack/base/address/connection-filter.ts'
 import { cidrAddress } from '../../topology/addressing.ts'
@@ -17,7 +17,7 @@ import { asRouted } from '../expand/switched.ts'
 
 const LINK_ACTIONS: readonly string[] = ['cut', 'join', 'impair', 'clear', 'reset']
 
-export type { NodeTraffic }
+export type { TrafficSelector }
 
 /** The faults of one direction. */
 export interface TrafficDirection {
@@ -26,20 +26,20 @@ export interface TrafficDirection {
 }
 
 /** The faults of one target, for the packets that its node sends (`out`) and receives (`in`). */
-export interface TrafficFault extends NodeTraffic {
+export interface TrafficFault extends TrafficSelector {
   readonly out: TrafficDirection
   readonly in: TrafficDirection
 }
 
-export const trafficName = ({ node, peer, port }: NodeTraffic): string =>
+export const trafficName = ({ node, peer, port }: TrafficSelector): string =>
   `${peer === undefined ? '' : `${peer}--`}${node}${port === undefined ? '' : `:${port}`}`
 
 /** Reads `[PEER--]NODE[:PORT]`. @returns null unless the lab has these nodes */
-export const readTraffic = (topology: Topology, word: string): NodeTraffic | null =>
-  splitTraffic(word, name => nodeIndex(topology, name) >= 0)
+export const readTraffic = (topology: Topology, word: string): TrafficSelector | null =>
+  parseSelector(word, name => nodeIndex(topology, name) >= 0)
 
 /** As {@link readTraffic}, where a link may stand. Without a port, it takes two nodes of one subnet, in either order. */
-export function trafficForLink(topology: Topology, word: string): NodeTraffic | null {
+export function trafficForLink(topology: Topology, word: string): TrafficSelector | null {
   const traffic = readTraffic(topology, word)
   if (traffic === null || findLink(topology, word) !== undefined) return null
   const { node, peer, port } = traffic
@@ -53,7 +53,7 @@ export function trafficForLink(topology: Topology, word: string): NodeTraffic | 
 export const trafficOfEvent = (
   topology: Topology,
   { action, targets: [word] }: Pick<LabEvent, 'action' | 'targets'>,
-): NodeTraffic | null =>
+): TrafficSelector | null =>
   word !== undefined && LINK_ACTIONS.includes(action) ? trafficForLink(topology, word) : null
 
 /** A node's own addresses and those on its links, without prefix lengths. */
@@ -66,7 +66,11 @@ export function addressesOfNode(topology: Topology, name: string): string[] {
 }
 
 /** @throws RangeError if the event could not act on this traffic */
-export function checkTraffic(topology: Topology, traffic: NodeTraffic, { action, options }: LabEvent): void {
+export function checkTraffic(
+  topology: Topology,
+  traffic: TrafficSelector,
+  { action, options }: LabEvent,
+): void {
   const { node, peer } = traffic
   const nodes = peer === undefined ? [node] : [peer, node]
   const bare = nodes.find(name => addressesOfNode(topology, name).length === 0)
@@ -84,7 +88,7 @@ export function checkTraffic(topology: Topology, traffic: NodeTraffic, { action,
   )
 }
 
-export const chosenConnections = (topology: Topology, { peer, port }: NodeTraffic): ConnectionFilter => ({
+export const chosenConnections = (topology: Topology, { peer, port }: TrafficSelector): ConnectionFilter => ({
   port,
   peers: peer === undefined ? undefined : addressesOfNode(topology, peer),
 })

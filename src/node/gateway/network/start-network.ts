@@ -7,7 +7,7 @@ import { checkVerdict, deviationTexts, type VerdictRules } from '../../../stack/
 import type { GuestProgram, GuestSpawnOptions } from '../../../stack/host/guest/guest.ts'
 import type { NodeEvent } from '../../base/event-log.ts'
 import { expectedKinds } from '../../base/expected-deviations.ts'
-import { type FailedModule, isOnLink } from '../../base/failed-module.ts'
+import { affectsDataPath, type FailedModule } from '../../base/failed-module.ts'
 import { formatFailure } from '../../base/failure-words.ts'
 import type { Features } from '../../features.ts'
 import type { Node } from '../../node.ts'
@@ -188,7 +188,7 @@ export class GuestNetwork {
     this.isClosing = true
     await this.network.close(options.timeout)
     // A flow's module that fails ends its flow, which the program sees.
-    const failure = this.failedModules.find(isOnLink)
+    const failure = this.failedModules.find(affectsDataPath)
     if (isFirst && failure !== undefined)
       throw new StackError('ERR_MODULE_FAULT', formatFailure(failure), {
         hint: 'fix the module; if the failure is intended, call network.node.dismissFailures() before the close',

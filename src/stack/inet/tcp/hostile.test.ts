@@ -207,7 +207,7 @@ describe('inet/tcp under attack', () => {
         for (let i = 0; i < segments; i++)
           peer.send('A', { seq: (peer.next + 2 * ((i % 20_000) + 1)) | 0, data: 'x' }, {}, i % 16 === 0)
       })
-      const held = peer.tcb.intake!.reassembly!.messages
+      const held = peer.tcb.rcv!.reassembly!.messages
       t.finish()
       return { steps: steps / segments, held }
     }

@@ -178,7 +178,7 @@ function makeSample(tcp: Tcp, tcb: Tcb, before: LastSample | undefined, nowUs: n
     sacked,
     ...(sacked > 0 && { sacks: sackedRanges(tcb, acked) }),
     unsent: Math.max(0, (flight?.queue.bytes ?? 0) - inFlight),
-    unread: (tcb.intake?.bytes ?? 0) + (isRead ? (user.q.next?.forward.count ?? 0) : 0),
+    unread: (tcb.rcv?.bytes ?? 0) + (isRead ? (user.q.next?.forward.count ?? 0) : 0),
     isBufferFull: (tcb.flags & F_WANTS_ROOM) !== 0,
   }
 }

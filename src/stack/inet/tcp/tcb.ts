@@ -2,7 +2,7 @@
  * The transmission control block: the state of an idle TCP connection (RFC 9293 §3.3.1), in about 480 bytes. All
  * numbers but some times are int32, which V8 keeps in the object; sequence numbers wrap as int32 does. State that
  * only an active connection needs is in two pooled records: {@link Flight} while data is unacknowledged or waits to be
- * sent, {@link Intake} while received data waits for the program or for a gap to close.
+ * sent, {@link ReceiveState} while received data waits for the program or for a gap to close.
  */
 
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -48,7 +48,7 @@ export const F_WINDOW_LIMITED = 1 << 17
 export const F_APP_LIMITED = 1 << 18
 /** The program closed with unread data. Send a reset once all written data is acknowledged (`close.ts`). */
 export const F_RESET_LAST = 1 << 19
-/** Urgent data is pending: the intake's `rcvUp` (in) or the flight's `sndUp` (out) is valid (RFC 6093). */
+/** Urgent data is pending: the receive state's `rcvUp` (in) or the flight's `sndUp` (out) is valid (RFC 6093). */
 export const F_URGENT_IN = 1 << 20
 export const F_URGENT_OUT = 1 << 21
 /** The user asked to be notified when there is room for more to send. */
@@ -117,7 +117,7 @@ export class Tcb {
   /** The module's endpoint; null for orphans. Until the connection is accepted, it is the listener. */
   user: ConnectionUser | null = null
   flight: Flight | null = null
-  intake: Intake | null = null
+  rcv: ReceiveState | null = null
   /** Next connection on the flush list. */
   dirtyNext: Tcb | null = null
 
@@ -297,7 +297,7 @@ export interface ConnectionUser {
   readonly tcb: Tcb | null
 }
 
-export class Intake {
+export class ReceiveState {
   tcb: Tcb | null = null
   /** Messages in order, linked by `next`. */
   first: Mblk | null = null
@@ -305,7 +305,7 @@ export class Intake {
   /** Payload bytes of the in-order messages. */
   bytes = 0
   /** Memory of data passed up to the program's stream and not yet known to be read. */
-  above = 0
+  unreadMemory = 0
   reassembly: TcpReassembly | null = null
   /** Whether a FIN arrived out of order, and its sequence number. */
   hasFin = false
@@ -313,7 +313,7 @@ export class Intake {
   /** Number of ACKs still to be sent without delay. */
   quickAcks = 0
   /** The program replies to incoming data, so ACKs may wait for its replies. Cleared when a delayed ACK times out. */
-  answers = false
+  isPingPong = false
   /** When the last data came, in `Tcp.clockMs`. */
   lastDataAt = 0
   /** Size in bytes of the last segment received, or of each segment of a super-segment. */
@@ -343,6 +343,6 @@ export class Intake {
   edge = 0
   edgeAtMs = 0
   /** Links in the list of records in use. `next` also links the free pool. */
-  next: Intake | null = null
-  previous: Intake | null = null
+  next: ReceiveState | null = null
+  previous: ReceiveState | null = null
 }

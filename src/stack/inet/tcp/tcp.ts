@@ -73,7 +73,7 @@ import { SequenceKeys } from './open/isn.ts'
 import type { Listener } from './open/listener.ts'
 import { SourceCounts } from './open/source-counts.ts'
 import { OutgoingSyn } from './options.ts'
-import { IntakePool } from './receive/intake-pool.ts'
+import { ReceivePool } from './receive/receive-pool.ts'
 import { Segment } from './segment.ts'
 import type { Flight, FlightController } from './send/flight.ts'
 import { ConnectionTable, ListenerTable } from './tables/demux.ts'
@@ -122,7 +122,7 @@ export class Tcp {
   /** Counters per destination for `ports.ts`, shared where hashes collide. */
   readonly portCounters = new Int32Array(PORT_COUNTERS)
   portShare = ALL_PORTS
-  readonly intakes = new IntakePool()
+  readonly rcvPool = new ReceivePool()
   /** Connections with windows of zero, by the peer's address: for `zero-window.ts`. */
   readonly zeroWindows = new SourceCounts()
   /** When the last SYN cookie was sent, on `clockMs`. A much later ACK cannot answer a cookie. */

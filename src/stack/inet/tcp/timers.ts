@@ -6,8 +6,8 @@ import { finish } from './close/close.ts'
 import { failConnection } from './host.ts'
 import { halfOpenTimer } from './open/handshake.ts'
 import { delayedAckFired } from './receive/ack-policy.ts'
-import { expireIntakes, nextScan } from './receive/intake-turns.ts'
 import { windowOpened } from './receive/receive.ts'
+import { expireRcvStates, nextScan } from './receive/receive-scan.ts'
 import { capAges } from './recover/old-marks.ts'
 import { reorderTimerFired, retransmitTimerFired } from './recover/retransmit-timer.ts'
 import { sendProbe } from './recover/tail-loss.ts'
@@ -39,7 +39,7 @@ export function expire(tcp: Tcp): void {
   tcp.wheel.expire(tcp.nowMs, onWheel)
   tcp.halfOpen.expire(tcp.nowMs, onHalfOpen)
   tcp.timeWait.expire(tcp.nowMs)
-  expireIntakes(tcp, windowOpened)
+  expireRcvStates(tcp, windowOpened)
   expiringTcp = null
 }
 

@@ -1,7 +1,7 @@
 /** `putnext plumb`: shows and changes the modules of a live node. */
 
 import { resolve } from 'node:path'
-import { type FailedModule, isOnLink, withFailures } from '../../../node/base/failed-module.ts'
+import { affectsDataPath, type FailedModule, withFailures } from '../../../node/base/failed-module.ts'
 import { hasMisplacedPolicy } from '../../../node/base/fault-policy.ts'
 import { valueWarnings } from '../../../node/control/change-warnings.ts'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
@@ -80,7 +80,7 @@ export const plumb: CommandRun = async invocation => {
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
   for (const text of await valueWarnings(stream, request)) out.warn(text)
   const changed = driverLine(stream, request)
-  const isHere = (one: FailedModule): boolean => one.stream === stream.name && isOnLink(one)
+  const isHere = (one: FailedModule): boolean => one.stream === stream.name && affectsDataPath(one)
   const failures = (await client.failedModules()).filter(isHere)
   const dismissed = before.filter(one => isHere(one) && failures.every(({ module }) => module !== one.module))
   const lines = [
@@ -246,7 +246,7 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
   const links = new Map(view.links.map(link => [link.name, link]))
   const failures = (view.failedModules ?? []).filter(({ stream }) => stream === (wanted ?? stream))
   const failuresOn = (name: string): FailedModule[] =>
-    failures.filter(one => one.stream === name && isOnLink(one))
+    failures.filter(one => one.stream === name && affectsDataPath(one))
   const visible = view.streams.filter(({ name }) =>
     wanted === undefined ? all || links.has(name) || failuresOn(name).length > 0 : name === wanted,
   )

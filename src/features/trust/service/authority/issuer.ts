@@ -132,7 +132,7 @@ export class Issuer {
       throw new StackError('ERR_ALREADY', `the node ${name} has joined already`, {
         hint: `to replace it, first run "putnext ca revoke node:${name}"`,
       })
-    const claim = records.claimOn(names, wallMs(), name)
+    const claim = records.findNameConflict(names, wallMs(), name)
     if (claim !== null)
       throw new StackError('ERR_ALREADY', `${claim.name} belongs to the node ${claim.node}`, {
         hint: `choose another, or free it with "putnext ca revoke node:${claim.node}"`,

@@ -188,7 +188,11 @@ export class AuthorityRecords {
   }
 
   /** Finds a node, other than `except`, that has or was promised one of these names and addresses. */
-  claimOn(names: readonly string[], nowMs: number, except?: string): { name: string; node: string } | null {
+  findNameConflict(
+    names: readonly string[],
+    nowMs: number,
+    except?: string,
+  ): { name: string; node: string } | null {
     const grants = [
       ...[...this.certificates.values()].filter(({ kind, revoked }) => kind === 'node' && revoked === null),
       ...[...this.accounts.values()].flatMap(({ grant, status }) => (status === 'valid' && grant) || []),

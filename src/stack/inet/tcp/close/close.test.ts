@@ -95,7 +95,7 @@ describe('inet/tcp: closing', () => {
     expect(stateName(tcb.state)).toBe('CLOSED')
     expect(t.atEof(tcb)).toBe(false)
     expect(t.readText(tcb)).toBe('late')
-    expect([t.atEof(tcb), tcb.intake, t.tcp.intakes.inUse]).toEqual([true, null, 0])
+    expect([t.atEof(tcb), tcb.rcv, t.tcp.rcvPool.inUse]).toEqual([true, null, 0])
     t.finish()
   })
 

@@ -15,7 +15,7 @@ import {
 } from '../../../transport/states.ts'
 import { remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
-import { releaseIntake, unchargeReadData } from '../receive/intake.ts'
+import { releaseRcv, unchargeReadData } from '../receive/receive-queue.ts'
 import { receiveWindow, unreadBytes } from '../receive/receive-window.ts'
 import { emitAck, emitTcbReset } from '../send/emit.ts'
 import { releaseFlight } from '../send/flight-pool.ts'
@@ -67,7 +67,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
   tcb.user = null
   unchargeReadData(tcp, tcb)
   if (tcb.state === CLOSED) {
-    releaseIntake(tcp, tcb, false)
+    releaseRcv(tcp, tcb, false)
     return
   }
   tcp.orphans++
@@ -85,7 +85,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_RESET_LAST
   if (tcp.mimicsLinux || isAllAcked(tcb)) return resetNow(tcp, tcb)
-  releaseIntake(tcp, tcb, false)
+  releaseRcv(tcp, tcb, false)
   // Further data is discarded, so the window stops growing.
   tcb.rcvBuf = 0
   tcp.schedule(tcb)
@@ -146,7 +146,7 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   const listener = (flags & F_UNACCEPTED) === 0 ? null : (tcb.user as Listener | null)
   const reported = (flags & (F_ORPHAN | F_UNACCEPTED)) === 0
   const keeps = reported || listener !== null
-  releaseIntake(tcp, tcb, keeps && reason !== 'aborted' && reason !== 'no-memory')
+  releaseRcv(tcp, tcb, keeps && reason !== 'aborted' && reason !== 'no-memory')
   if (reported) tcp.host.closed(tcb, reason)
   else if (listener !== null) {
     tcp.counters['ended-unaccepted']++

@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { established, type Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import { makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
-import { QUICK_ACKS } from './intake-pool.ts'
+import { QUICK_ACKS } from './receive-pool.ts'
 
 let t: TcpTest
 

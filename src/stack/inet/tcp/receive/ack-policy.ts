@@ -3,9 +3,9 @@
 import { PSH } from '../../../base/wire.ts'
 import type { Segment } from '../segment.ts'
 import { clearTimer, setTimer } from '../tables/deadlines.ts'
-import { F_ACK_DELAYED, F_ACK_NOW, type Intake, T_DELAYED_ACK, type Tcb } from '../tcb.ts'
+import { F_ACK_DELAYED, F_ACK_NOW, type ReceiveState, T_DELAYED_ACK, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { QUICK_ACKS } from './intake-pool.ts'
+import { QUICK_ACKS } from './receive-pool.ts'
 import { measureRtt, onWindowEdgeAdvance } from './receive-rtt.ts'
 
 /** Upper limit of the ACK delay in ms, regardless of the setting. MUST-40 requires less than half a second. */
@@ -29,14 +29,14 @@ export function ackNow(tcp: Tcp, tcb: Tcb): void {
  * 19). A super-segment counts as all its segments.
  * @param length - bytes by which `rcvNxt` advanced
  */
-export function dataReceived(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
-  measureRcvMss(tcb, intake, seg, length)
-  measureRtt(tcp, tcb, intake, seg)
+export function dataReceived(tcp: Tcp, tcb: Tcb, rcv: ReceiveState, seg: Segment, length: number): void {
+  measureRcvMss(tcb, rcv, seg, length)
+  measureRtt(tcp, tcb, rcv, seg)
   // RFC 5681 §4.1: a sender that was idle for an RTO is in slow start again and needs every ACK (as in Linux).
-  if (tcp.clockMs - intake.lastDataAt > tcb.rtoMs && !intake.answers) intake.quickAcks = QUICK_ACKS
-  intake.lastDataAt = tcp.clockMs
-  if (intake.quickAcks > 0 || tcb.settings.quickAck) {
-    intake.quickAcks--
+  if (tcp.clockMs - rcv.lastDataAt > tcb.rtoMs && !rcv.isPingPong) rcv.quickAcks = QUICK_ACKS
+  rcv.lastDataAt = tcp.clockMs
+  if (rcv.quickAcks > 0 || tcb.settings.quickAck) {
+    rcv.quickAcks--
     return ackNow(tcp, tcb)
   }
   if (((tcb.rcvNxt - tcb.lastAckSent) | 0) >= 2 * tcb.rcvMss) return ackNow(tcp, tcb)
@@ -57,10 +57,10 @@ export function delayAck(tcp: Tcp, tcb: Tcb): void {
  * Estimates the peer's full segment size from received segments: the largest seen, lowered when segments without PSH
  * are smaller.
  */
-function measureRcvMss(tcb: Tcb, intake: Intake, seg: Segment, length: number): void {
+function measureRcvMss(tcb: Tcb, rcv: ReceiveState, seg: Segment, length: number): void {
   const size = seg.gsoSize > 0 ? seg.gsoSize : length
-  const { lastBytes } = intake
-  intake.lastBytes = size
+  const { lastBytes } = rcv
+  rcv.lastBytes = size
   if (size === tcb.rcvMss) return
   if (size > tcb.rcvMss) tcb.rcvMss = size
   else if ((seg.control & PSH) !== 0 || seg.gsoSize > 0) return
@@ -77,20 +77,20 @@ export function ackSent(tcp: Tcp, tcb: Tcb, window: number, data: boolean): void
   tcb.flags &= ~(F_ACK_NOW | F_ACK_DELAYED)
   tcb.lastAckSent = tcb.rcvNxt
   const edge = (tcb.rcvNxt + window) | 0
-  const { intake } = tcb
+  const { rcv } = tcb
   if (((edge - tcb.rcvAdv) | 0) > 0) {
-    if (intake !== null) onWindowEdgeAdvance(tcp, tcb, intake)
+    if (rcv !== null) onWindowEdgeAdvance(tcp, tcb, rcv)
     tcb.rcvAdv = edge
   }
-  if (intake === null) return
-  intake.hasDuplicate = false
+  if (rcv === null) return
+  rcv.hasDuplicate = false
   if (!data) return
-  intake.quickAcks = 0
-  intake.answers = true
+  rcv.quickAcks = 0
+  rcv.isPingPong = true
 }
 
 /** Sends the delayed ACK, because no reply from the program carried it in time. */
 export function delayedAckFired(tcp: Tcp, tcb: Tcb): void {
-  if (tcb.intake !== null) tcb.intake.answers = false
+  if (tcb.rcv !== null) tcb.rcv.isPingPong = false
   ackNow(tcp, tcb)
 }

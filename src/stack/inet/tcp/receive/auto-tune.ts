@@ -3,7 +3,7 @@
  * round trip, so the window never limits a fast path and no memory is promised to a slow one.
  */
 import { memoryInUse, PRESSURE_PERCENT } from '../memory.ts'
-import type { Intake, Tcb } from '../tcb.ts'
+import type { ReceiveState, Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { unreadBytes, WINDOW_FIELD_MAX } from './receive-window.ts'
 
@@ -15,7 +15,7 @@ const RTT_UNKNOWN_US = 20_000
 const RTT_MIN_US = 200
 
 /** The receiver's own measurement, which follows the path. Below its resolution of 1 ms, the sender's is finer. */
-function roundTripUs(tcb: Tcb, { rttMs }: Intake): number {
+function roundTripUs(tcb: Tcb, { rttMs }: ReceiveState): number {
   if (rttMs > 0) return rttMs * 1_000
   const us = tcb.minRtt === 0 ? RTT_UNKNOWN_US : tcb.minRtt
   return rttMs < 0 ? us : Math.min(us, INTERVAL_MIN_US - 1)
@@ -23,22 +23,22 @@ function roundTripUs(tcb: Tcb, { rttMs }: Intake): number {
 
 /** Called when the program took data. */
 export function tuneBuffer(tcp: Tcp, tcb: Tcb): void {
-  const { intake } = tcb
-  if (intake === null || tcp.settings.autoTuning === 0 || tcb.settings.receiveBytes !== 0) return
-  const elapsed = (tcp.nowUs - intake.tuneAtUs) | 0
-  if (intake.tuning && elapsed >= 0 && elapsed < INTERVAL_MIN_US) return
+  const { rcv } = tcb
+  if (rcv === null || tcp.settings.autoTuning === 0 || tcb.settings.receiveBytes !== 0) return
+  const elapsed = (tcp.nowUs - rcv.tuneAtUs) | 0
+  if (rcv.tuning && elapsed >= 0 && elapsed < INTERVAL_MIN_US) return
   const taken = (tcb.rcvNxt - unreadBytes(tcp, tcb)) | 0
-  if (!intake.tuning || elapsed < 0) {
-    intake.tuning = true
-    intake.tuneAtUs = tcp.nowUs
-    intake.tuneSeq = taken
+  if (!rcv.tuning || elapsed < 0) {
+    rcv.tuning = true
+    rcv.tuneAtUs = tcp.nowUs
+    rcv.tuneSeq = taken
     return
   }
-  const rtt = Math.max(RTT_MIN_US, roundTripUs(tcb, intake))
+  const rtt = Math.max(RTT_MIN_US, roundTripUs(tcb, rcv))
   if (elapsed < rtt) return
-  const bytes = (taken - intake.tuneSeq) | 0
-  intake.tuneAtUs = tcp.nowUs
-  intake.tuneSeq = taken
+  const bytes = (taken - rcv.tuneSeq) | 0
+  rcv.tuneAtUs = tcp.nowUs
+  rcv.tuneSeq = taken
   // On a long path, allow for the sender doubling its rate in one round trip and repairing losses in another. On a
   // short path, an oversized window only pushes data out of the CPU caches.
   const factor = rtt < INTERVAL_MIN_US ? 2 : 4

@@ -44,8 +44,8 @@ import type { Tcp } from '../tcp.ts'
 import { ackNow } from './ack-policy.ts'
 import { challengeAck } from './challenge.ts'
 import { textIn } from './input-text.ts'
-import { recordDsack } from './intake.ts'
-import { takeIntake } from './intake-turns.ts'
+import { recordDsack } from './receive-queue.ts'
+import { acquireRcv } from './receive-scan.ts'
 import { urgentIn } from './urgent.ts'
 
 /** RFC 7323 §5.5: after this idle time (24 days), the peer's timestamp clock may have advanced by half its range. */
@@ -101,7 +101,7 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (((end - tcb.lastAckSent) | 0) < 0 || ((seg.seq - tcb.rcvAdv) | 0) > 0) {
     counters['out-of-window']++
     if (seg.length > 0 && (tcb.flags & F_SACK) !== 0 && ((end - tcb.rcvNxt) | 0) <= 0)
-      recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
+      recordDsack(acquireRcv(tcp, tcb), seg.seq, (seg.seq + seg.length) | 0)
     // Rate-limit answers to segments without data or FIN: they are not urgent, and two ends that disagree would cause
     // an ACK storm.
     if (end === seg.seq) challengeAck(tcp, tcb)
@@ -126,7 +126,7 @@ function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   // as Linux does).
   const old = (tcb.rcvNxt - seg.seq) | 0
   if (seg.length > 0 && old > 0 && (tcb.flags & F_SACK) !== 0)
-    recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
+    recordDsack(acquireRcv(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
   if (seg.length > 0 || (seg.control & FIN) !== 0) ackNow(tcp, tcb)
   else challengeAck(tcp, tcb)
   return false
@@ -252,11 +252,11 @@ function congestionMarks(tcp: Tcp, tcb: Tcb, seg: Segment): void {
     tcb.flags &= ~F_ECE_OUT
   }
   if ((seg.control & CWR) !== 0) tcb.flags &= ~F_ECE_OUT
-  const intake = takeIntake(tcp, tcb)
+  const rcv = acquireRcv(tcp, tcb)
   if (marked) {
     tcp.counters['ecn-ce-in']++
     tcb.flags |= F_ECE_OUT
   }
-  if (marked !== intake.sawCe) ackNow(tcp, tcb)
-  intake.sawCe = marked
+  if (marked !== rcv.sawCe) ackNow(tcp, tcb)
+  rcv.sawCe = marked
 }

@@ -103,11 +103,11 @@ describe('inet/tcp: out of order', () => {
     const peer = established(t, SCALED)
     const base = peer.next
     for (let i = 1; i <= 15; i++) peer.send('PA', { seq: (base + 100 * i) | 0, data: pattern(50, i) })
-    expect([peer.tcb.intake!.reassembly!.messages, t.counters['reassembly-full']]).toEqual([10, 5])
+    expect([peer.tcb.rcv!.reassembly!.messages, t.counters['reassembly-full']]).toEqual([10, 5])
     peer.send('PA', { seq: (base + 50) | 0, data: pattern(50) })
-    expect([peer.tcb.intake!.reassembly!.messages, t.counters['reassembly-pruned']]).toEqual([10, 1])
+    expect([peer.tcb.rcv!.reassembly!.messages, t.counters['reassembly-pruned']]).toEqual([10, 1])
     expect(t.tcp.shortages).toMatchObject({ 'reassembly-too-many': 6, 'reassembly-no-memory': 0 })
-    expect(peer.tcb.intake!.reassembly!.highest).toBe(base + 950)
+    expect(peer.tcb.rcv!.reassembly!.highest).toBe(base + 950)
     t.finish()
   })
 
@@ -123,7 +123,7 @@ describe('inet/tcp: out of order', () => {
     // One by one in blocks of a frame, every tenth lost; then three by three with most of a large block empty.
     for (let i = 0; i < 80; i++) if (i % 10 !== 0) put(i, 1, frame)
     for (let i = 80; i < 170; i += 3) if (i % 9 !== 8) put(i, 3, large)
-    const { reassembly } = peer.tcb.intake!
+    const { reassembly } = peer.tcb.rcv!
     expect(reassembly!.held).toBeGreaterThan(4 * peer.tcb.rcvBuf)
     for (let i = 0; i < 80; i += 10) put(i, 1, frame)
     for (let i = 80; i < 170; i += 3) if (i % 9 === 8) put(i, 3, large)
@@ -162,7 +162,7 @@ describe('inet/tcp: out of order', () => {
     const peer = established(t, SCALED)
     expect(memoryInUse(t.tcp)).toBeLessThan(PRESSURE_PERCENT)
     for (let i = 0; i < 20; i++) peer.send('PA', { data: pattern(1_000) })
-    const kept = peer.tcb.intake!.bytes
+    const kept = peer.tcb.rcv!.bytes
     const edges = t.take().map(s => (s.ack + (s.window << peer.tcb.rcvScale)) | 0)
     expect(new Set(edges.slice(-8)).size).toBe(1)
     expect([memoryInUse(t.tcp) >= EXHAUSTED_PERCENT, t.counters['memory-pressure'] > 0]).toEqual([true, true])
@@ -221,7 +221,7 @@ describe('inet/tcp: out of order', () => {
     for (const peer of peers) peer.send('PA', { data: pattern(20_000) }, { shape: b => large(t, b) })
     expect(memoryInUse(t.tcp)).toBeGreaterThanOrEqual(EXHAUSTED_PERCENT)
     expect(t.tcp.memoryUsed).toBeLessThanOrEqual((9 / 8) * 1024 * 1024)
-    const kept = peers.map(peer => peer.tcb.intake?.bytes ?? 0)
+    const kept = peers.map(peer => peer.tcb.rcv?.bytes ?? 0)
     // First whole ones, then a segment of each, then nothing: the peers send all of it again.
     expect([...new Set(kept)]).toEqual([20_000, 1_920, 0])
     t.finish()
@@ -257,7 +257,7 @@ describe('inet/tcp: out of order', () => {
       peer.send('PA', { data: bytes.slice(i, i + 1) }, { shape: b => frame(t, b) }, i % 50 === 0)
       t.take()
     }
-    expect(peer.tcb.intake!.bytes).toBe(peer.tcb.rcvBuf)
+    expect(peer.tcb.rcv!.bytes).toBe(peer.tcb.rcvBuf)
     expect(t.tcp.memoryUsed).toBeLessThan(memoryBytes / 2 + 1.42 * peer.tcb.rcvBuf)
     expect(t.read(peer.tcb)).toEqual(bytes)
     expect(t.tcp.memoryUsed).toBe(0)

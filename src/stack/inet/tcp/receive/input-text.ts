@@ -6,12 +6,20 @@ import { CLOSE_WAIT, CLOSING, ESTABLISHED, FIN_WAIT_1, mayReceive } from '../../
 import { enterTimeWait, resetLast } from '../close/close.ts'
 import { EXHAUSTED_PERCENT, memoryInUse, reserveBlockSize, segmentBytes } from '../memory.ts'
 import type { Segment } from '../segment.ts'
-import { F_FIN_RECEIVED, F_ORPHAN, F_SACK, F_UNACCEPTED, F_URGENT_IN, type Intake, type Tcb } from '../tcb.ts'
+import {
+  F_FIN_RECEIVED,
+  F_ORPHAN,
+  F_SACK,
+  F_UNACCEPTED,
+  F_URGENT_IN,
+  type ReceiveState,
+  type Tcb,
+} from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { ackNow, dataReceived, delayAck } from './ack-policy.ts'
 import { condense, copyIntoBlocks } from './condense.ts'
-import { clearForInOrder, drainReassembly, dropReassembly, enqueue, recordDsack } from './intake.ts'
-import { takeIntake } from './intake-turns.ts'
+import { clearForInOrder, drainReassembly, dropReassembly, enqueue, recordDsack } from './receive-queue.ts'
+import { acquireRcv } from './receive-scan.ts'
 import { unreadBytes } from './receive-window.ts'
 import { clearStaleUrgent } from './urgent.ts'
 
@@ -25,12 +33,12 @@ export function textIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   if (!trim(tcp, tcb, seg)) return
   if (seg.length > 0) {
     if ((tcb.flags & F_ORPHAN) !== 0) return dataAfterClose(tcp, tcb)
-    const intake = takeIntake(tcp, tcb)
-    if (seg.seq !== tcb.rcvNxt) return outOfOrder(tcp, tcb, intake, seg)
-    if (!inOrder(tcp, tcb, intake, seg)) return
-  } else if (seg.seq !== tcb.rcvNxt) return outOfOrder(tcp, tcb, takeIntake(tcp, tcb), seg)
-  const { intake } = tcb
-  if ((seg.control & FIN) !== 0 || (intake?.hasFin && ((tcb.rcvNxt - intake.finSeq) | 0) >= 0))
+    const rcv = acquireRcv(tcp, tcb)
+    if (seg.seq !== tcb.rcvNxt) return outOfOrder(tcp, tcb, rcv, seg)
+    if (!inOrder(tcp, tcb, rcv, seg)) return
+  } else if (seg.seq !== tcb.rcvNxt) return outOfOrder(tcp, tcb, acquireRcv(tcp, tcb), seg)
+  const { rcv } = tcb
+  if ((seg.control & FIN) !== 0 || (rcv?.hasFin && ((tcb.rcvNxt - rcv.finSeq) | 0) >= 0))
     return finIn(tcp, tcb)
   notifyReadable(tcp, tcb)
 }
@@ -42,7 +50,7 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
     if (seg.length > 0) {
       tcp.counters['duplicate-data']++
       if ((tcb.flags & F_SACK) !== 0)
-        recordDsack(takeIntake(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
+        recordDsack(acquireRcv(tcp, tcb), seg.seq, (seg.seq + Math.min(old, seg.length)) | 0)
     }
     ackNow(tcp, tcb)
     if (old > seg.length || (old === seg.length && (seg.control & FIN) === 0)) return false
@@ -66,32 +74,32 @@ function trim(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 }
 
 /** @returns false if the segment was dropped for lack of memory */
-function inOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): boolean {
+function inOrder(tcp: Tcp, tcb: Tcb, rcv: ReceiveState, seg: Segment): boolean {
   if (memoryInUse(tcp) >= EXHAUSTED_PERCENT && !mayAcceptOneSegment(tcp, tcb, seg)) {
     tcp.counters['memory-pressure']++
     return false
   }
   let { length } = seg
   const data = seg.data!
-  if (intake.reassembly !== null) {
-    if ((seg.control & FIN) !== 0) dropReassembly(tcp, intake)
+  if (rcv.reassembly !== null) {
+    if ((seg.control & FIN) !== 0) dropReassembly(tcp, rcv)
     else {
-      const usableBytes = clearForInOrder(tcp, intake, seg.seq, length)
+      const usableBytes = clearForInOrder(tcp, rcv, seg.seq, length)
       if (usableBytes < length) adjmsg(data, usableBytes - length)
       length = usableBytes
     }
     // RFC 5681 §4.2: a segment that fills a gap is acknowledged at once.
     ackNow(tcp, tcb)
   }
-  enqueue(tcp, intake, data, length)
+  enqueue(tcp, rcv, data, length)
   seg.data = null
   tcb.rcvNxt = (tcb.rcvNxt + length) | 0
-  if (intake.reassembly !== null) {
-    const drained = drainReassembly(tcp, intake, tcb.rcvNxt)
+  if (rcv.reassembly !== null) {
+    const drained = drainReassembly(tcp, rcv, tcb.rcvNxt)
     tcb.rcvNxt = (tcb.rcvNxt + drained) | 0
   }
-  if ((tcb.flags & F_URGENT_IN) !== 0) clearStaleUrgent(tcb, intake)
-  dataReceived(tcp, tcb, intake, seg, length)
+  if ((tcb.flags & F_URGENT_IN) !== 0) clearStaleUrgent(tcb, rcv)
+  dataReceived(tcp, tcb, rcv, seg, length)
   return true
 }
 
@@ -116,29 +124,29 @@ function mayAcceptOneSegment(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
 /**
  * Queues out-of-order data in bounded memory until the gap closes (SHLD-31), and acknowledges at once (RFC 5681 §4.2).
  */
-function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
+function outOfOrder(tcp: Tcp, tcb: Tcb, rcv: ReceiveState, seg: Segment): void {
   ackNow(tcp, tcb)
   const { counters } = tcp
   const end = (seg.seq + seg.length) | 0
-  if (intake.hasFin && ((end - intake.finSeq) | 0) > 0) {
+  if (rcv.hasFin && ((end - rcv.finSeq) | 0) > 0) {
     counters['data-after-fin']++
     return
   }
   if ((seg.control & FIN) !== 0) {
-    intake.hasFin = true
-    intake.finSeq = end
+    rcv.hasFin = true
+    rcv.finSeq = end
   }
   if (seg.length === 0) return
   counters['out-of-order-in']++
-  intake.reassembly ??= tcp.intakes.takeReassembly()
-  const { reassembly } = intake
+  rcv.reassembly ??= tcp.rcvPool.takeReassembly()
+  const { reassembly } = rcv
   if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= EXHAUSTED_PERCENT) {
     if (reassembly.messages < tcp.settings.reassemblySegments) tcp.shortages['reassembly-no-memory']++
     else tcp.shortages['reassembly-too-many']++
     // Drop the data that is furthest from delivery first.
     if (reassembly.count === 0 || ((end - reassembly.highest) | 0) > 0) {
       counters['reassembly-full']++
-      if (reassembly.count === 0) dropReassembly(tcp, intake)
+      if (reassembly.count === 0) dropReassembly(tcp, rcv)
       return
     }
     counters['reassembly-pruned']++
@@ -149,7 +157,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   tcp.memoryUsed += reassembly.insert(data, seg.seq, seg.length)
   if (reassembly.duplicateLeft === reassembly.duplicateRight) return
   counters['duplicate-data']++
-  if ((tcb.flags & F_SACK) !== 0) recordDsack(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
+  if ((tcb.flags & F_SACK) !== 0) recordDsack(rcv, reassembly.duplicateLeft, reassembly.duplicateRight)
 }
 
 /** Step 8: handles an in-order FIN. */
@@ -159,7 +167,7 @@ function finIn(tcp: Tcp, tcb: Tcb): void {
   // The program cannot answer before it has accepted the connection. As in Linux, the ACK waits for its answer or FIN.
   if ((tcb.flags & F_UNACCEPTED) !== 0 && !tcb.settings.quickAck) delayAck(tcp, tcb)
   else ackNow(tcp, tcb)
-  if (tcb.intake !== null) dropReassembly(tcp, tcb.intake)
+  if (tcb.rcv !== null) dropReassembly(tcp, tcb.rcv)
   if (tcb.state === ESTABLISHED) tcb.state = CLOSE_WAIT
   else if (tcb.state === FIN_WAIT_1) tcb.state = CLOSING
   else {

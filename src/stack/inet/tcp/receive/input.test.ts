@@ -166,7 +166,7 @@ describe('inet/tcp/input: the segment itself', () => {
     const t = makeTcpTest()
     const peer = established(t)
     peer.data(pattern(60_000), { gsoSize: 1_448 })
-    expect([peer.tcb.intake!.first!.next, peer.tcb.intake!.bytes]).toEqual([null, 60_000])
+    expect([peer.tcb.rcv!.first!.next, peer.tcb.rcv!.bytes]).toEqual([null, 60_000])
     expect(t.arena.copies.stack.calls).toBe(0)
     t.finish()
   })

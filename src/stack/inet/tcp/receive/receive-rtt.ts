@@ -4,7 +4,7 @@
  * timer uses none (RFC 7323 §4.1).
  */
 import type { Segment } from '../segment.ts'
-import { F_TIMESTAMPS, type Intake, type Tcb } from '../tcb.ts'
+import { F_TIMESTAMPS, type ReceiveState, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 
 /** Longest round trip that a receiver measures, in ms. */
@@ -13,14 +13,14 @@ export const RECEIVE_RTT_MAX_MS = 5_000
 const PERIOD_MIN_MS = 100
 
 /** Called for in-order data, after `rcvNxt` advanced. */
-export function measureRtt(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
-  if (seg.tsEcho !== intake.lastEcho && seg.hasTimestamps && (tcb.flags & F_TIMESTAMPS) !== 0) {
-    intake.lastEcho = seg.tsEcho
-    intake.hasEdge = false
-    addSample(tcp, intake, (tcp.nowMs + tcb.tsOffset - seg.tsEcho) | 0)
-  } else if (intake.hasEdge && ((tcb.rcvNxt - intake.edge) | 0) > 0) {
-    intake.hasEdge = false
-    addSample(tcp, intake, (tcp.nowMs - intake.edgeAtMs) | 0)
+export function measureRtt(tcp: Tcp, tcb: Tcb, rcv: ReceiveState, seg: Segment): void {
+  if (seg.tsEcho !== rcv.lastEcho && seg.hasTimestamps && (tcb.flags & F_TIMESTAMPS) !== 0) {
+    rcv.lastEcho = seg.tsEcho
+    rcv.hasEdge = false
+    addSample(tcp, rcv, (tcp.nowMs + tcb.tsOffset - seg.tsEcho) | 0)
+  } else if (rcv.hasEdge && ((tcb.rcvNxt - rcv.edge) | 0) > 0) {
+    rcv.hasEdge = false
+    addSample(tcp, rcv, (tcp.nowMs - rcv.edgeAtMs) | 0)
   }
 }
 
@@ -28,19 +28,19 @@ export function measureRtt(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): vo
  * Called before an ACK moves the window's right edge. If the peer echoes no timestamps, only data beyond the old edge is
  * known to be sent after this ACK. That sample is exact if the window limits the sender, and too long otherwise.
  */
-export function onWindowEdgeAdvance(tcp: Tcp, tcb: Tcb, intake: Intake): void {
-  if (intake.hasEdge) return
-  intake.hasEdge = true
-  intake.edge = tcb.rcvAdv
-  intake.edgeAtMs = tcp.nowMs
+export function onWindowEdgeAdvance(tcp: Tcp, tcb: Tcb, rcv: ReceiveState): void {
+  if (rcv.hasEdge) return
+  rcv.hasEdge = true
+  rcv.edge = tcb.rcvAdv
+  rcv.edgeAtMs = tcp.nowMs
 }
 
-function addSample(tcp: Tcp, intake: Intake, ms: number): void {
+function addSample(tcp: Tcp, rcv: ReceiveState, ms: number): void {
   if (ms < 0 || ms > RECEIVE_RTT_MAX_MS) return
-  if (ms < intake.rttMs) intake.rttMs = ms
-  if (intake.periodRttMs < 0) intake.periodAtMs = tcp.nowMs
-  if (intake.periodRttMs < 0 || ms < intake.periodRttMs) intake.periodRttMs = ms
-  if ((tcp.nowMs - intake.periodAtMs) >>> 0 < Math.max(PERIOD_MIN_MS, intake.periodRttMs)) return
-  intake.rttMs = intake.periodRttMs
-  intake.periodRttMs = -1
+  if (ms < rcv.rttMs) rcv.rttMs = ms
+  if (rcv.periodRttMs < 0) rcv.periodAtMs = tcp.nowMs
+  if (rcv.periodRttMs < 0 || ms < rcv.periodRttMs) rcv.periodRttMs = ms
+  if ((tcp.nowMs - rcv.periodAtMs) >>> 0 < Math.max(PERIOD_MIN_MS, rcv.periodRttMs)) return
+  rcv.rttMs = rcv.periodRttMs
+  rcv.periodRttMs = -1
 }

@@ -13,7 +13,7 @@ const PRESSED_SEGMENTS = 16
 
 /** In-order bytes that the program has not read, whether queued here or on the way up. */
 export function unreadBytes(tcp: Tcp, tcb: Tcb): number {
-  const queued = tcb.intake === null ? 0 : tcb.intake.bytes
+  const queued = tcb.rcv === null ? 0 : tcb.rcv.bytes
   if (tcb.user === null || (tcb.flags & (F_ORPHAN | F_UNACCEPTED)) !== 0) return queued
   return queued + tcp.host.unread(tcb)
 }

@@ -57,7 +57,7 @@ describe('inet/tcp: the window', () => {
     expect(opened.every(s => s.flags === 'A' && s.window << hog!.tcb.rcvScale > 100_000)).toBe(true)
     // Once is enough; and records are given back as ever.
     t.advance(10_000)
-    expect([t.take(), t.tcp.intakes.inUse]).toEqual([[], 0])
+    expect([t.take(), t.tcp.rcvPool.inUse]).toEqual([[], 0])
     t.finish()
   })
 
@@ -193,7 +193,7 @@ describe('inet/tcp: acknowledgments', () => {
   it('MUST-40: an acknowledgment is delayed by less than half a second, whatever the setting', () => {
     const t = makeTcpTest({ settings: { delayedAckMs: 5_000 } })
     const peer = established(t)
-    peer.tcb.intake = null
+    peer.tcb.rcv = null
     t.write(peer.tcb, 'quick acknowledgments end when the program answers')
     peer.hear()
     peer.data('x')
@@ -368,7 +368,7 @@ describe('inet/tcp: idle connections', () => {
       peer.data('x')
       t.read(peer.tcb)
     }
-    expect(t.tcp.intakes.inUse).toBe(50)
+    expect(t.tcp.rcvPool.inUse).toBe(50)
     t.advance(5_000)
     peers[0]!.data('y')
     for (let i = 0; i < 40; i++) {
@@ -376,7 +376,7 @@ describe('inet/tcp: idle connections', () => {
       t.read(peers[i % 4]!.tcb)
     }
     t.advance(500)
-    expect(t.tcp.intakes.inUse).toBe(4)
+    expect(t.tcp.rcvPool.inUse).toBe(4)
     t.finish()
   })
 })

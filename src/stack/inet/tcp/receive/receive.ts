@@ -6,7 +6,7 @@ import { F_FIN_RECEIVED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { ackNow } from './ack-policy.ts'
 import { tuneBuffer } from './auto-tune.ts'
-import { dequeue, releaseIntake, unchargeReadData } from './intake.ts'
+import { dequeue, releaseRcv, unchargeReadData } from './receive-queue.ts'
 import { receiveWindow, WINDOW_SCALE_MAX } from './receive-window.ts'
 
 /**
@@ -14,10 +14,10 @@ import { receiveWindow, WINDOW_SCALE_MAX } from './receive-window.ts'
  * is null, check {@link atEof}.
  */
 export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
-  const { intake } = tcb
-  if (intake === null) return null
-  const mp = dequeue(tcp, intake)
-  if (intake.first === null && tcb.state === CLOSED) releaseIntake(tcp, tcb, false)
+  const { rcv } = tcb
+  if (rcv === null) return null
+  const mp = dequeue(tcp, rcv)
+  if (rcv.first === null && tcb.state === CLOSED) releaseRcv(tcp, tcb, false)
   return mp
 }
 
@@ -26,11 +26,11 @@ export function takeData(tcp: Tcp, tcb: Tcb): Mblk | null {
  * read.
  */
 export function takeDataCharged(tcp: Tcp, tcb: Tcb): Mblk | null {
-  const { intake } = tcb
-  if (intake === null || intake.first === null) return null
+  const { rcv } = tcb
+  if (rcv === null || rcv.first === null) return null
   const { memoryUsed } = tcp
-  const mp = dequeue(tcp, intake)
-  intake.above += memoryUsed - tcp.memoryUsed
+  const mp = dequeue(tcp, rcv)
+  rcv.unreadMemory += memoryUsed - tcp.memoryUsed
   tcp.memoryUsed = memoryUsed
   return mp
 }
@@ -38,14 +38,14 @@ export function takeDataCharged(tcp: Tcp, tcb: Tcb): Mblk | null {
 /** Called when the program has read some data that was taken with {@link takeDataCharged}. */
 export function programRead(tcp: Tcp, tcb: Tcb): void {
   unchargeReadData(tcp, tcb)
-  const { intake } = tcb
-  if (tcb.state === CLOSED && intake !== null && intake.first === null && intake.above === 0)
-    releaseIntake(tcp, tcb, false)
+  const { rcv } = tcb
+  if (tcb.state === CLOSED && rcv !== null && rcv.first === null && rcv.unreadMemory === 0)
+    releaseRcv(tcp, tcb, false)
 }
 
 /** Whether the peer's FIN is in order and everything before it was taken. */
 export function atEof(tcb: Tcb): boolean {
-  return (tcb.flags & F_FIN_RECEIVED) !== 0 && (tcb.intake === null || tcb.intake.first === null)
+  return (tcb.flags & F_FIN_RECEIVED) !== 0 && (tcb.rcv === null || tcb.rcv.first === null)
 }
 
 /**

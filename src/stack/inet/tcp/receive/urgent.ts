@@ -12,11 +12,11 @@ import {
   F_UNACCEPTED,
   F_URGENT_IN,
   F_URGENT_OUT,
-  type Intake,
+  type ReceiveState,
   type Tcb,
 } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
-import { takeIntake } from './intake-turns.ts'
+import { acquireRcv } from './receive-scan.ts'
 import { unreadBytes } from './receive-window.ts'
 
 /**
@@ -28,20 +28,20 @@ export function urgentIn(tcp: Tcp, tcb: Tcb, seg: Segment): void {
   tcp.counters['urgent-in']++
   const pointer = (seg.seq + seg.urgent) | 0
   if (((pointer - tcb.rcvNxt) | 0) <= 0) return
-  const intake = takeIntake(tcp, tcb)
+  const rcv = acquireRcv(tcp, tcb)
   // MUST-32: notify the program when urgent data begins, and whenever the pointer advances.
-  if ((tcb.flags & F_URGENT_IN) !== 0 && ((pointer - intake.rcvUp) | 0) <= 0) return
-  intake.rcvUp = pointer
+  if ((tcb.flags & F_URGENT_IN) !== 0 && ((pointer - rcv.rcvUp) | 0) <= 0) return
+  rcv.rcvUp = pointer
   tcb.flags |= F_URGENT_IN
   if ((tcb.flags & (F_ORPHAN | F_UNACCEPTED)) === 0) tcp.host.urgent(tcb)
 }
 
 /** MUST-33: bytes left to read up to the end of the peer's urgent data. 0 if there is no unread urgent data. */
 export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
-  const { intake } = tcb
-  if ((tcb.flags & F_URGENT_IN) === 0 || intake === null) return 0
+  const { rcv } = tcb
+  if ((tcb.flags & F_URGENT_IN) === 0 || rcv === null) return 0
   const read = (tcb.rcvNxt - unreadBytes(tcp, tcb)) | 0
-  const ahead = (intake.rcvUp - read) | 0
+  const ahead = (rcv.rcvUp - read) | 0
   if (ahead > 0) return ahead
   tcb.flags &= ~F_URGENT_IN
   return 0
@@ -51,8 +51,8 @@ export function urgentAhead(tcp: Tcp, tcb: Tcb): number {
 const SURELY_READ_BYTES = 2 ** 30 + 2 ** 28
 
 /** Forgets a pointer that the program has read past without asking for it, before it seems to lie ahead again. */
-export function clearStaleUrgent(tcb: Tcb, intake: Intake): void {
-  if (((tcb.rcvNxt - intake.rcvUp) | 0) > SURELY_READ_BYTES) tcb.flags &= ~F_URGENT_IN
+export function clearStaleUrgent(tcb: Tcb, rcv: ReceiveState): void {
+  if (((tcb.rcvNxt - rcv.rcvUp) | 0) > SURELY_READ_BYTES) tcb.flags &= ~F_URGENT_IN
 }
 
 /**

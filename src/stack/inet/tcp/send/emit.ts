@@ -39,7 +39,7 @@ import { emitTcp } from '../../wire/tcp.ts'
 import { announcedMss } from '../open/start.ts'
 import { writeOptions, writeSynOptions } from '../options.ts'
 import { ackSent } from '../receive/ack-policy.ts'
-import { sackBlocks } from '../receive/intake.ts'
+import { sackBlocks } from '../receive/receive-queue.ts'
 import { receiveWindow } from '../receive/receive-window.ts'
 import { markUrgent } from '../receive/urgent.ts'
 import { ecnFlags } from '../syn-options.ts'
@@ -71,7 +71,7 @@ export function emitSegment(
   payload: Mblk | null,
   length: number,
 ): boolean {
-  let sacks = tcb.intake !== null && (tcb.flags & F_SACK) !== 0 ? sackBlocks(tcp, tcb, blocks) : 0
+  let sacks = tcb.rcv !== null && (tcb.flags & F_SACK) !== 0 ? sackBlocks(tcp, tcb, blocks) : 0
   if (sacks > 0 && length > 0 && length + 4 + 8 * sacks > tcb.sndMss) {
     // A full segment has no room for SACK blocks, so send them in a separate ACK (RFC 2018 §4).
     if ((tcb.flags & F_ACK_NOW) !== 0) emitSegment(tcp, tcb, bareSeq(tcb), ACK, null, 0)

@@ -86,7 +86,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     if (reason !== null) this.reason = reason
     // Pass up input that has already arrived from the service procedure, since modules may still be pushed on the
     // stream.
-    if (reason !== null || tcb.intake !== null || (tcb.flags & F_FIN_RECEIVED) !== 0) qenable(this.q)
+    if (reason !== null || tcb.rcv !== null || (tcb.flags & F_FIN_RECEIVED) !== 0) qenable(this.q)
   }
 
   // ---- up
@@ -362,7 +362,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   }
 
   outOfOrderBytes(): number {
-    const ranges = this.tcb?.intake?.reassembly
+    const ranges = this.tcb?.rcv?.reassembly
     let bytes = 0
     for (let i = 0; ranges && i < ranges.count; i++) bytes += (ranges.endAt(i) - ranges.startAt(i)) | 0
     return bytes

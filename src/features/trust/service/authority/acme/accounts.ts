@@ -140,7 +140,7 @@ function useCode(issuer: Issuer, binding: Jws, from: string): NodeGrant {
   if (wallMs() >= code.untilMs) throw refuse(`expired at ${timeText(code.untilMs)}`)
   // The TCP handshake has shown that the client receives at this address.
   const own = grant.names.some(isAddress) ? [] : [canonicalSubject(from.split('%')[0]!)!]
-  const claim = records.claimOn(own, wallMs(), grant.name)
+  const claim = records.findNameConflict(own, wallMs(), grant.name)
   if (claim !== null)
     throw new AcmeProblem(
       'unauthorized',

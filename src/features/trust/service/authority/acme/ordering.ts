@@ -98,7 +98,7 @@ export class AcmeOrdering {
       throw grant === null
         ? reject(`this CA does not certify ${foreign}`, 'add it to services.authority.names')
         : reject(`${foreign} is not a name of the node ${grant.name}`, `it has ${grant.names.join(', ')}`)
-    const claim = grant === null ? records.claimOn(names, wallMs()) : null
+    const claim = grant === null ? records.findNameConflict(names, wallMs()) : null
     if (claim !== null) throw reject(`${claim.name} is reserved for a node`, 'order another name')
   }
 

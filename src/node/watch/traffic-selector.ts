@@ -2,7 +2,7 @@
 
 const PORT_MAX = 65_535
 
-export interface NodeTraffic {
+export interface TrafficSelector {
   /** The node on whose links the fault acts. */
   readonly node: string
   /** Only the packets to and from this node's addresses. */
@@ -12,7 +12,7 @@ export interface NodeTraffic {
 }
 
 /** Reads `[PEER--]NODE[:PORT]`. @returns null unless these are nodes */
-export function splitTraffic(word: string, isNode: (name: string) => boolean): NodeTraffic | null {
+export function parseSelector(word: string, isNode: (name: string) => boolean): TrafficSelector | null {
   const [, names = word, digits] = /^(.+):(\d+)$/.exec(word) ?? []
   if (digits !== undefined && !(Number(digits) > 0 && Number(digits) <= PORT_MAX)) return null
   const port = digits === undefined ? {} : { port: Number(digits) }

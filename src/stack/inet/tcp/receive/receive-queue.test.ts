@@ -4,15 +4,15 @@ import { established, Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import { makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
 import { Prng } from '../../../base/prng.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
-import { enqueue, unchargeReadData } from './intake.ts'
-import { takeIntake } from './intake-turns.ts'
 import { takeDataCharged } from './receive.ts'
+import { enqueue, unchargeReadData } from './receive-queue.ts'
+import { acquireRcv } from './receive-scan.ts'
 
 /** Memory of all blocks that are out. */
 const blocksOut = ({ arena }: TcpTest): number =>
   arena['dblks'].reduce((sum, { ref, base, lim }) => (ref > 0 ? sum + lim - base : sum), 0)
 
-describe('inet/tcp/intake', () => {
+describe('inet/tcp/receive-queue', () => {
   it('at any time what counts against the budget is the blocks that are out, and no byte is lost', () => {
     let copied = 0
     for (let seed = 1; seed <= 12; seed++) {
@@ -60,10 +60,10 @@ describe('inet/tcp/intake', () => {
   it('what went up to the program counts against the budget until it is read', () => {
     const t = makeTcpTest()
     const { tcb } = established(t)
-    const intake = takeIntake(t.tcp, tcb)
+    const rcv = acquireRcv(t.tcp, tcb)
     const mp = allocb(t.arena, 1_900)!
     mp.wptr = mp.rptr + 1_500
-    enqueue(t.tcp, intake, mp, 1_500)
+    enqueue(t.tcp, rcv, mp, 1_500)
     tcb.user = { tcb }
     t.unreadHeld = () => 2_048
     expect(takeDataCharged(t.tcp, tcb)).toBe(mp)

@@ -3,7 +3,7 @@
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../../streams/mblk/message.ts'
-import type { Intake, Tcb } from '../tcb.ts'
+import type { ReceiveState, Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { condense, joined, wastesMemory } from './condense.ts'
 import { heldBytes } from './held-bytes.ts'
@@ -13,27 +13,27 @@ import type { TcpReassembly } from './reassembly.ts'
  * Returns the record to the pool, unless the program still has data to read.
  * @param keepData - keep in-order data that has not been taken
  */
-export function releaseIntake(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
-  const { intake } = tcb
-  if (intake === null) return
-  dropReassembly(tcp, intake)
-  if (keepData && intake.first !== null) return
-  while (intake.first !== null) freemsg(dequeue(tcp, intake)!)
+export function releaseRcv(tcp: Tcp, tcb: Tcb, keepData: boolean): void {
+  const { rcv } = tcb
+  if (rcv === null) return
+  dropReassembly(tcp, rcv)
+  if (keepData && rcv.first !== null) return
+  while (rcv.first !== null) freemsg(dequeue(tcp, rcv)!)
   unchargeReadData(tcp, tcb)
-  if (intake.above > 0) return
-  tcb.intake = null
-  tcp.intakes.release(intake)
+  if (rcv.unreadMemory > 0) return
+  tcb.rcv = null
+  tcp.rcvPool.release(rcv)
 }
 
 /** Discards all out-of-order data. */
-export function dropReassembly(tcp: Tcp, intake: Intake): void {
-  intake.hasFin = false
-  const { reassembly } = intake
+export function dropReassembly(tcp: Tcp, rcv: ReceiveState): void {
+  rcv.hasFin = false
+  const { reassembly } = rcv
   if (reassembly === null) return
   tcp.memoryUsed -= reassembly.held
   reassembly.clear()
-  intake.reassembly = null
-  tcp.intakes.releaseReassembly(reassembly)
+  rcv.reassembly = null
+  tcp.rcvPool.releaseReassembly(reassembly)
 }
 
 /**
@@ -42,29 +42,29 @@ export function dropReassembly(tcp: Tcp, intake: Intake): void {
  * @param mp - consumed
  * @param length - message size in bytes
  */
-export function enqueue(tcp: Tcp, intake: Intake, mp: Mblk, length: number): void {
-  intake.bytes += length
-  const { last } = intake
+export function enqueue(tcp: Tcp, rcv: ReceiveState, mp: Mblk, length: number): void {
+  rcv.bytes += length
+  const { last } = rcv
   if (wastesMemory(tcp, mp, length)) {
     if (last !== null && joined(tcp, last, mp, length)) return
     mp = condense(tcp, mp, length)
   }
   mp.next = null
-  if (last === null) intake.first = mp
+  if (last === null) rcv.first = mp
   else last.next = mp
-  intake.last = mp
+  rcv.last = mp
   tcp.memoryUsed += heldBytes(mp)
 }
 
 /** Takes the first message. */
-export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
-  const mp = intake.first
+export function dequeue(tcp: Tcp, rcv: ReceiveState): Mblk | null {
+  const mp = rcv.first
   if (mp === null) return null
-  intake.first = mp.next
-  if (mp.next === null) intake.last = null
+  rcv.first = mp.next
+  if (mp.next === null) rcv.last = null
   mp.next = null
   mp.prev = null
-  intake.bytes -= messageBytes(mp)
+  rcv.bytes -= messageBytes(mp)
   tcp.memoryUsed -= heldBytes(mp)
   return mp
 }
@@ -74,58 +74,58 @@ export function dequeue(tcp: Tcp, intake: Intake): Mblk | null {
  * counts against the budget until it is read.
  */
 export function unchargeReadData(tcp: Tcp, tcb: Tcb): void {
-  const { intake } = tcb
-  if (intake === null || intake.above === 0) return
-  const above = tcb.user === null ? 0 : tcp.host.unreadHeld(tcb)
-  tcp.memoryUsed += above - intake.above
-  intake.above = above
+  const { rcv } = tcb
+  if (rcv === null || rcv.unreadMemory === 0) return
+  const unread = tcb.user === null ? 0 : tcp.host.unreadHeld(tcb)
+  tcp.memoryUsed += unread - rcv.unreadMemory
+  rcv.unreadMemory = unread
 }
 
 /**
  * Moves data that has become contiguous to the in-order queue, after `rcvNxt` advanced.
  * @returns the bytes moved, by which the caller must advance `rcvNxt`
  */
-export function drainReassembly(tcp: Tcp, intake: Intake, rcvNxt: number): number {
-  const reassembly = intake.reassembly!
+export function drainReassembly(tcp: Tcp, rcv: ReceiveState, rcvNxt: number): number {
+  const reassembly = rcv.reassembly!
   const mp = reassembly.takeAt(rcvNxt)
   if (mp === null) return 0
   const taken = (reassembly.takenEnd - rcvNxt) | 0
   mp.prev = null
-  if (intake.last === null) intake.first = mp
-  else intake.last.next = mp
-  intake.last = reassembly.takenLast
+  if (rcv.last === null) rcv.first = mp
+  else rcv.last.next = mp
+  rcv.last = reassembly.takenLast
   reassembly.takenLast = null
-  intake.bytes += taken
+  rcv.bytes += taken
   if (reassembly.count === 0) {
-    intake.reassembly = null
-    tcp.intakes.releaseReassembly(reassembly)
+    rcv.reassembly = null
+    tcp.rcvPool.releaseReassembly(reassembly)
   }
   return taken
 }
 
 /** Discards out-of-order data that new in-order data covers. @returns how many bytes of the new data to keep */
-export function clearForInOrder(tcp: Tcp, intake: Intake, seq: number, length: number): number {
-  const reassembly = intake.reassembly!
+export function clearForInOrder(tcp: Tcp, rcv: ReceiveState, seq: number, length: number): number {
+  const reassembly = rcv.reassembly!
   const { held } = reassembly
   reassembly.duplicateLeft = seq
   reassembly.duplicateRight = seq
   const usableBytes = reassembly.discardOverlap(0, seq, length)
   tcp.memoryUsed += reassembly.held - held
   if (reassembly.duplicateLeft !== reassembly.duplicateRight)
-    recordDsack(intake, reassembly.duplicateLeft, reassembly.duplicateRight)
+    recordDsack(rcv, reassembly.duplicateLeft, reassembly.duplicateRight)
   if (reassembly.count === 0) {
-    intake.reassembly = null
-    tcp.intakes.releaseReassembly(reassembly)
+    rcv.reassembly = null
+    tcp.rcvPool.releaseReassembly(reassembly)
   }
   return usableBytes
 }
 
 /** RFC 2883 §4: records the first duplicate since the last ACK, for the next ACK to report. */
-export function recordDsack(intake: Intake, left: number, right: number): void {
-  if (intake.hasDuplicate) return
-  intake.hasDuplicate = true
-  intake.duplicateLeft = left
-  intake.duplicateRight = right
+export function recordDsack(rcv: ReceiveState, left: number, right: number): void {
+  if (rcv.hasDuplicate) return
+  rcv.hasDuplicate = true
+  rcv.duplicateLeft = left
+  rcv.duplicateRight = right
 }
 
 /**
@@ -134,20 +134,20 @@ export function recordDsack(intake: Intake, left: number, right: number): void {
  * @returns the number of blocks, 0 to 4; a D-SACK stays pending until `ackSent`
  */
 export function sackBlocks(tcp: Tcp, tcb: Tcb, out: Int32Array): number {
-  const { intake } = tcb
-  if (intake === null) return 0
-  const { reassembly } = intake
+  const { rcv } = tcb
+  if (rcv === null) return 0
+  const { reassembly } = rcv
   let count = 0
-  if (intake.hasDuplicate) {
-    out[0] = intake.duplicateLeft
-    out[1] = intake.duplicateRight
+  if (rcv.hasDuplicate) {
+    out[0] = rcv.duplicateLeft
+    out[1] = rcv.duplicateRight
     tcp.counters['dsack-out']++
     count = 1
   }
   if (reassembly === null) return count
   if (count === 1) {
     // RFC 2883 §4.2: if the duplicate lies within an out-of-order range, report that range as the second block.
-    const index = reassembly.rangeAround(intake.duplicateLeft)
+    const index = reassembly.rangeAround(rcv.duplicateLeft)
     if (index >= 0) {
       out[2] = reassembly.startAt(index)
       out[3] = reassembly.endAt(index)
