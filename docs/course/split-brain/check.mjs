@@ -57,7 +57,7 @@ async function openCluster(exercise) {
   })
   const places = NODES.map(name => ({ address: addressOf(name), port: STORE_PORT }))
   await world.until(foundGroup(lab.node('n1'), places))
-  const group = await world.until(Group.at(lab.node('n1'), places[0]))
+  const group = await world.until(Group.connect(lab.node('n1'), places[0]))
   const { members } = await world.until(group.members())
   const thrown = []
   const server = new RpcServer(lab.node('device'), { onError: error => thrown.push(error) })

@@ -22,7 +22,7 @@ export interface Exchange<Q, A> extends CallHeaders {
   onRequestsEnd: () => void
   /** Called once if the client is gone before the call ended. */
   onCancel: () => void
-  /** Called when the client accepts answers again, after {@link isBehind}. */
+  /** Called when the client accepts answers again, after {@link needsDrain}. */
   onDrain: () => void
   /** Whether answers are queued for the client. If so, pause sending. */
   readonly needsDrain: boolean

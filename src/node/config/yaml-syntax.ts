@@ -15,7 +15,7 @@ export interface YamlFault {
 }
 
 interface YamlSyntax {
-  /** The parsed document; `null` if the text is not valid YAML, and {@link faults} says why. */
+  /** The parsed document; `null` if the text is not valid YAML, and {@link errors} says why. */
   readonly document: Document | null
   readonly errors: readonly YamlFault[]
   readonly lines: LineCounter

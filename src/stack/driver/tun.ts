@@ -226,7 +226,7 @@ export class Tun {
     this.host.onReady(this.writeQueue)
   }
 
-  /** As {@link follow}, for an interface that is gone. A packet socket would notice that only at its next write. */
+  /** As {@link onStateChange}, for an interface that is gone. A packet socket would notice that only at its next write. */
   onRemoved(): void {
     this.fail(this.writeQueue, ENODEV)
     this.host.onReady(this.writeQueue)

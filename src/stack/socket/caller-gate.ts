@@ -136,7 +136,7 @@ export class CallerGate {
     return this.checkCaller(ends) ?? this.refusalOfClients(ends.clients ?? NO_CLIENTS)
   }
 
-  /** {@link refusalOf} for the clients of a balancer that is admitted. */
+  /** {@link check} for the clients of a balancer that is admitted. */
   refusalOfClients(clients: readonly ForwardedClient[]): StackError | null {
     const { from } = this
     if (from === 'anyone') return null

@@ -23,7 +23,7 @@ export class TimeSeries {
   private readonly flows = new BoundedMap<string, string>(SERIES_MAX)
   private startUs: number | undefined
 
-  /** @param startUs - time of the first entry, if that is not given to {@link linesOf} */
+  /** @param startUs - time of the first entry, if that is not given to {@link formatRows} */
   constructor(outline: Outline, startUs?: number) {
     this.outline = outline
     this.lanes = new Lanes(outline)

@@ -13,7 +13,7 @@ export const FREE = 0
 export const WAITING = 1
 export const SENT = 2
 
-/** Maximum calls per client whose procedures block by design (see {@link CallSlot.isAside}). Each uses about 1 KiB. */
+/** Maximum calls per client whose procedures block by design (see {@link CallSlot.isBlocking}). Each uses about 1 KiB. */
 export const BLOCKING_MAX = 131_072
 
 /** Reusable slot for one call. Times are microseconds on the runtime's clock. */
@@ -115,7 +115,7 @@ export class ClientCore<C extends CallSlot> {
   private nextXid: number
   /** Number of xids issued so far. */
   private issued = 0
-  /** Number of calls with {@link CallSlot.isAside} set: in total, and already sent. */
+  /** Number of calls with {@link CallSlot.isBlocking} set: in total, and already sent. */
   private blocking = 0
   private blockingSent = 0
 
@@ -160,7 +160,7 @@ export class ClientCore<C extends CallSlot> {
    * Starts a call and queues it for sending.
    * @param timeoutUs - time until the caller gives up; Infinity for never
    * @param isExtra - an internal call, which does not count against the limits
-   * @param isBlocking - as {@link CallSlot.isAside}
+   * @param isBlocking - as {@link CallSlot.isBlocking}
    * @returns null if too many calls are queued
    */
   begin(now: number, timeoutUs: number, isExtra = false, isBlocking = false): C | null {

@@ -19,6 +19,7 @@ export const running: { transaction: TableTransaction | null } = ((
   globalThis as { [RUNNING]?: { transaction: TableTransaction | null } }
 )[RUNNING] ??= { transaction: null })
 
+/** Copies of the package read these fields from each other: a changed one needs a new number in `RUNNING`. */
 export class TableTransaction {
   readonly touched: TouchedTable[] = []
   /** They have no former rows. If the rest of the state is not undone, one may stay in the place of another. */

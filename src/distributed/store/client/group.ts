@@ -25,7 +25,7 @@ export interface GroupOptions {
   readonly signal?: AbortSignal
   /** Receives a line for each finished step, and every few seconds while an operation waits. */
   readonly log?: (text: string) => void
-  /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
+  /** Called before each request of a group from {@link Group.fromLink}. It ends the operation by throwing. */
   readonly beforeCall?: () => void
   /** How messages speak of the group. Default: as of a store. */
   readonly wording?: GroupWording | undefined

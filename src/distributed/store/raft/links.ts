@@ -113,7 +113,7 @@ export interface LinksOptions {
 interface Link {
   readonly endpoint: string
   readonly primary: MemberLink
-  /** Takes heartbeats and votes while entries hold up `line`. It connects when it is first needed. */
+  /** Takes heartbeats and votes while entries hold up `primary`. It connects when it is first needed. */
   readonly bypass: MemberLink
   readonly slowness: PersistentFault
   /** Whether the node at this address has the data of a different store. */

@@ -62,7 +62,7 @@ export class Versions {
   }
 
   /**
-   * Adds a version with a copy of the value. {@link date} sets its other fields.
+   * Adds a version with a copy of the value. {@link setRevisions} sets its other fields.
    * @param owner - the key's number
    * @param before - the previous version, or {@link NO_POSITION}
    */

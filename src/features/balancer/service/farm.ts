@@ -25,7 +25,7 @@ export interface Backend extends BackendConfig {
   readonly startedAt: number
   /** When the backend last became healthy again; -Infinity if it never had to recover. */
   readonly recoveredAt: number
-  /** Number of consecutive checks that contradicted {@link condition}. */
+  /** Number of consecutive checks that contradicted {@link health}. */
   readonly streak: number
   /** Whether the backend passed its last health check, but has failed to answer after that check. */
   readonly isSuspect: boolean

@@ -19,7 +19,7 @@ export type DhcpState = 'idle' | 'rebooting' | 'selecting' | 'requesting' | 'bou
 export interface DhcpHost {
   /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void
-  /** Called when {@link DhcpClient.held} has changed. @param why - the reason, should an address be gone */
+  /** Called when {@link DhcpClient.activeLease} has changed. @param why - the reason, should an address be gone */
   onLeaseChange(why: string): void
   /** Reports a refusal, at most twice per request. @param isHeeded - false if another server was asked */
   onNak(server: number, address: number, isHeeded: boolean): void

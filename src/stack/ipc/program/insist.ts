@@ -11,7 +11,7 @@ export interface Insistence {
   readonly onLate: (error: Error) => void
 }
 
-/** Retries until `attempt` succeeds. @returns null if `isWanted` turned false */
+/** Retries until `attempt` succeeds. @returns null if `shouldRetry` turned false */
 export async function insist<T>(attempt: () => Promise<T>, options: Insistence): Promise<T | null> {
   const { shouldRetry, lateMs, onLate } = options
   const late = performance.now() + lateMs

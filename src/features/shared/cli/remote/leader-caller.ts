@@ -23,7 +23,7 @@ interface LeaderQuery {
 }
 
 /**
- * @returns the first address at which the leader answers; null if `home` no longer follows it
+ * @returns the first address at which the leader answers; null if `preferred` no longer follows it
  * @throws StackError `ERR_HOST_UNREACHABLE`
  */
 export async function leaderCaller(search: LeaderQuery): Promise<NodeService | null> {

@@ -72,7 +72,7 @@ export class EtcdChanges {
     return 'compacted' in found ? found.compacted : 0n
   }
 
-  /** Asks until a member answers. @throws StackError as `EtcdLink.ask` */
+  /** Asks until a member answers. @throws StackError as `EtcdLink.request` */
   private async find(
     range: ChangesRange,
     lateAt: Instant,

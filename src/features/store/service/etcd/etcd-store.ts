@@ -74,9 +74,9 @@ export interface EtcdStore {
   /** The store's history; read-only. */
   readonly history: History
   readonly auth: AuthTable
-  /** Whether {@link people} is recent enough to permit a call that the leader will serve. */
+  /** Whether {@link auth} is recent enough to permit a call that the leader will serve. */
   readonly hasFreshAuth: boolean
-  /** Resolves when {@link people} has all changes that were made before the call. */
+  /** Resolves when {@link auth} has all changes that were made before the call. */
   syncAuth(): Promise<void>
   changeAuth(command: AuthCommand): Promise<void>
   txn(txn: Txn): Promise<TxnDone>

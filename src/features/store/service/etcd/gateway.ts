@@ -106,7 +106,7 @@ class JsonCall implements Exchange<unknown, unknown>, CallContext, ResponseSink 
     this.envelope = served.kind === 'many' ? ['{"result":', '}\n'] : ['', '']
     response.on('drain', () => this.onDrain())
     response.on('close', () => {
-      // A unary handler may have set `onGone` to null.
+      // A unary handler may have set `onCancel` to null.
       if (!response.writableFinished) this.onCancel?.()
     })
   }

@@ -132,7 +132,7 @@ function portsOfConnections({ connections, timeWait }: Tcp): Set<number> {
 
 /**
  * Dequeues the next connection, which the caller then owns. Set its `user`, then call `takeData`, since data may
- * already have arrived. The peer may have reset it, leaving it CLOSED; {@link Listener.endOf} gives the reason.
+ * already have arrived. The peer may have reset it, leaving it CLOSED; {@link Listener.closeReasonOf} gives the reason.
  */
 export function acceptNext(tcp: Tcp, listener: Listener): Tcb | null {
   const tcb = listener.shift()

@@ -7,7 +7,7 @@
 import { MAPPED_WORD } from '../../../base/address/address.ts'
 import { Prng } from '../../../base/prng.ts'
 
-/** Number of usable bits in the result of {@link TupleHash.of}. */
+/** Number of usable bits in the result of {@link TupleHash.hash}. */
 export const TUPLE_HASH_BITS = 22
 const FACTORS = 18
 
