@@ -3,8 +3,10 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import * as v from 'valibot'
 import { expect, it } from 'vitest'
 import { FEATURES } from '../../src/entry/features.ts'
+import { withKeys } from '../../src/node/config/schema.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
 import { nodeHooks } from '../../src/node/node-feature.ts'
 
@@ -30,6 +32,11 @@ it("a feature's key and service take their places among those of the core", () =
 
 it("a feature's check refuses a file", () => {
   expect(runNode({ kind: 'switch', greeting: {} }).stderr).toContain('greeting: a switch greets nobody')
+})
+
+it("a default of a feature's key is refused, since it would be ignored", () => {
+  const keys = { motd: v.pipe(v.optional(v.string(), 'Welcome'), v.description('Message of the day')) }
+  expect(() => withKeys({}, [{ keys }])).toThrow('the key motd of a feature may have no default')
 })
 
 it('the keys and services of features that were not given are unknown', () => {
