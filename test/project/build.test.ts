@@ -54,6 +54,13 @@ describe('the inputs of the build', () => {
     )
     expect(finders).toEqual(['src/stack/host/package-path.ts'])
   })
+
+  // A missing name fails the whole chunk, before any code can say that it needs Node.
+  it('import no name of node:module that Bun or Deno lacks', () => {
+    const lacking = /\b(?:registerHooks|stripTypeScriptTypes|flushCompileCache)\b[^{}]*\} from 'node:module'/
+    const sources = filesUnder(ROOT, 'src', /(?<!\.test)\.ts$/)
+    expect(sources.filter(path => lacking.test(read(path)))).toEqual([])
+  })
 })
 
 describe.skipIf(reason !== '')(titleWithSkipReason('the compiled form', reason), () => {

@@ -3,7 +3,7 @@
  * URL, and all its importers share it. A file gets a query only if it was edited, or imports a file that was.
  */
 import { readFileSync, realpathSync, statSync } from 'node:fs'
-import { createRequire, isBuiltin, type ResolveHookSync, registerHooks } from 'node:module'
+import Module, { createRequire, isBuiltin, type ResolveHookSync } from 'node:module'
 import { dirname, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { MAIN_FILE, startedMs } from '../../stack/host/package-path.ts'
@@ -194,6 +194,6 @@ const resolve: ResolveHookSync = (name, context, next) => {
  * @param reloadUrls - the new URL of each file that is loaded again, by its plain URL
  */
 function redirectImports(reloadUrls: ReadonlyMap<string, string>): void {
-  if (targets.size === 0) registerHooks({ resolve })
+  if (targets.size === 0) Module.registerHooks({ resolve })
   for (const url of reloadUrls.values()) targets.getOrInsert(url, reloadUrls)
 }

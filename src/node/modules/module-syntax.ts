@@ -3,7 +3,7 @@
  * after `npm init -y`. Files in CommonJS, and installed packages, load as before.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { type ResolveFnOutput, type ResolveHookSync, registerHooks } from 'node:module'
+import Module, { type ResolveFnOutput, type ResolveHookSync } from 'node:module'
 import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { compileFunction } from 'node:vm'
@@ -55,6 +55,6 @@ export function allowModuleSyntax(path: string): void {
   // If this file runs as TypeScript, a test runner is loading the modules.
   if (isAllowed || CODE_URL.endsWith('.ts')) return
   if (!isOwnSource(path) || isInModulePackage(path) || !hasModuleSyntax(path)) return
-  registerHooks({ resolve })
+  Module.registerHooks({ resolve })
   isAllowed = true
 }

@@ -3,7 +3,7 @@
  * installed by npm works with a `putnext` command installed elsewhere.
  */
 import { existsSync } from 'node:fs'
-import { createRequire, type ResolveHookSync, registerHooks } from 'node:module'
+import Module, { createRequire, type ResolveHookSync } from 'node:module'
 import { join } from 'node:path'
 import { IS_BUNDLED } from '../../stack/host/package-path.ts'
 import { isTypeScript } from './module-path.ts'
@@ -33,6 +33,6 @@ export function providePutnext(file: string): void {
   if (IS_BUNDLED) return
   // If this file runs as TypeScript, a test runner is loading the modules.
   if (isProvided || isTypeScript(import.meta.url) || findsPutnext(file)) return
-  registerHooks({ resolve })
+  Module.registerHooks({ resolve })
   isProvided = true
 }

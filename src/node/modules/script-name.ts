@@ -3,7 +3,7 @@
  * URL of an edited file has a query, which makes Node load it again.
  */
 import { readFileSync } from 'node:fs'
-import { type LoadFnOutput, type LoadHookSync, registerHooks } from 'node:module'
+import Module, { type LoadFnOutput, type LoadHookSync } from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { compileCache } from '../../stack/host/compile-cache.ts'
 import { CODE_URL } from '../../stack/host/package-path.ts'
@@ -55,7 +55,7 @@ export async function importNamed(
     hooks?.deregister()
     return named(name, next(name, context))
   }
-  const hooks = hasNodesLoader() ? registerHooks({ load }) : undefined
+  const hooks = hasNodesLoader() ? Module.registerHooks({ load }) : undefined
   try {
     return await import(url)
   } finally {

@@ -1,5 +1,5 @@
 /** Strips types as Node does when it imports TypeScript. */
-import { stripTypeScriptTypes } from 'node:module'
+import Module from 'node:module'
 
 /** @returns null if that fails: Node's own import then reports the mistake, with its file and line */
 export function stripQuietly(text: string, sourceUrl: string): string | null {
@@ -7,7 +7,7 @@ export function stripQuietly(text: string, sourceUrl: string): string | null {
   // Node warns that the call is experimental, which the same work during an import is not.
   process.emitWarning = () => {}
   try {
-    return stripTypeScriptTypes(text, { sourceUrl })
+    return Module.stripTypeScriptTypes(text, { sourceUrl })
   } catch {
     return null
   } finally {

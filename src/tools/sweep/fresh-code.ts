@@ -4,7 +4,7 @@
  */
 import { channel } from 'node:diagnostics_channel'
 import fs from 'node:fs'
-import { createRequire, isBuiltin, type ResolveFnOutput, registerHooks } from 'node:module'
+import Module, { createRequire, isBuiltin, type ResolveFnOutput } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { hasModuleSyntax, isInModulePackage } from '../../node/modules/module-syntax.ts'
@@ -57,7 +57,7 @@ export class FreshCode {
   constructor(onStale: () => void) {
     this.onStale = onStale
     this.entries.subscribe(entry => this.shared?.watch(entry))
-    registerHooks({
+    Module.registerHooks({
       resolve: (name, context, next) => {
         const { parentURL = '', conditions } = context
         const found = next(name, context)

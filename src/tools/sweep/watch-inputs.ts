@@ -2,7 +2,7 @@
 import childProcess from 'node:child_process'
 import { subscribe } from 'node:diagnostics_channel'
 import fs from 'node:fs'
-import { isBuiltin, registerHooks, syncBuiltinESMExports } from 'node:module'
+import Module, { isBuiltin, syncBuiltinESMExports } from 'node:module'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { getCallSites } from 'node:util'
@@ -60,7 +60,7 @@ function noteSearch(note: RecordInput, from: string, name: string): void {
 }
 
 function watchModules(note: RecordInput): void {
-  registerHooks({
+  Module.registerHooks({
     resolve(specifier, context, next) {
       const parent = context.parentURL?.startsWith('file:') ? fileURLToPath(context.parentURL) : undefined
       const isUsers = parent !== undefined && !isPutnextFile(parent)

@@ -1,6 +1,6 @@
 /** Imports a module and all that it imports from bytes in memory. */
 
-import { registerHooks } from 'node:module'
+import Module from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { PreparedImport, VerifiedModule } from '../../../node/base/code-source.ts'
 import type { FilesInMemory } from '../../../node/modules/memory-resolve.ts'
@@ -25,7 +25,7 @@ function installHooks(all: ModulesByMark): ModulesByMark {
     if (modules === undefined) throw new Error(`${url} belongs to no signed module`)
     return modules
   }
-  registerHooks({
+  Module.registerHooks({
     resolve: resolveHook((url, name) => modulesOf(url).locate(url, name)),
     load: (url, context, next) =>
       markOf(url) === null ? next(url, context) : { ...modulesOf(url).serve(url), shortCircuit: true },

@@ -1,6 +1,6 @@
 /** Chooses how each file of a program becomes JavaScript. All starts of all hosts share the results. */
 import { readFileSync, statSync } from 'node:fs'
-import { isBuiltin, stripTypeScriptTypes } from 'node:module'
+import Module, { isBuiltin } from 'node:module'
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { outsideIncarnations } from '../incarnation.ts'
@@ -21,7 +21,7 @@ const programs = new WeakMap<LoaderHooks, Map<string, ProgramSources>>()
 
 const asWritten: Translator = (text, file) => {
   if (file.endsWith('.json')) return `module.exports = JSON.parse(${JSON.stringify(text)})`
-  return isTyped(file) ? stripTypeScriptTypes(text, { sourceUrl: pathToFileURL(file).href }) : text
+  return isTyped(file) ? Module.stripTypeScriptTypes(text, { sourceUrl: pathToFileURL(file).href }) : text
 }
 
 /** Without a compiler, the removal of types may still be enough for a file. */

@@ -1,5 +1,5 @@
 /** How a measuring process receives commands and answers them: see `AskedProcess`. */
-import { flushCompileCache } from 'node:module'
+import Module from 'node:module'
 
 /** Reports that the process is ready. The process exits when its parent does. */
 export function serveRequests<Question>(handle: (question: Question) => Promise<unknown>): void {
@@ -11,6 +11,6 @@ export function serveRequests<Question>(handle: (question: Question) => Promise<
   })
   process.on('disconnect', () => process.exit(0))
   // Node would save its compile cache only at the exit, but a signal ends this process.
-  flushCompileCache()
+  Module.flushCompileCache()
   process.send!({ value: 'ready' })
 }

@@ -1,7 +1,7 @@
 /** The process in which a student's code runs. Arguments: the part, and the path of the student's file. */
 import { spawnSync } from 'node:child_process'
 import { realpathSync } from 'node:fs'
-import { type RegisterHooksOptions, registerHooks } from 'node:module'
+import Module, { type RegisterHooksOptions } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { readTextFile } from '../../../../stack/host/file/text-file.ts'
@@ -73,7 +73,7 @@ process.on('beforeExit', () => interrupt(new Error('it waits for a promise that 
 const { checks } = await loadMaterial(part)
 const exported = Object.keys(await import(pathToFileURL(partFile(part, 'exercise.mjs')).href))
 
-registerHooks(exerciseHooks)
+Module.registerHooks(exerciseHooks)
 
 let exercise: object = {}
 const load = async (): Promise<void> => {
