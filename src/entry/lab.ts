@@ -32,13 +32,13 @@ export type { LabNodeName, NamesOfKeys } from '../lab/owner/node-names.ts'
 export { type StartLabOptions, whyNoLab } from '../lab/owner/start-lab.ts'
 export type { LabCallOptions } from '../lab/owner/started-lab.ts'
 export type { PlayedReports } from '../lab/play/play.ts'
+export type { LabMode } from '../lab/topology/mode.ts'
 export type { LabFileInput } from '../lab/topology/schema.ts'
 export type {
   Dependency,
   LabAction,
   LabEvent,
   LabLink,
-  LabMode,
   LabModule,
   LabOutage,
   LabRouting,

@@ -14,8 +14,9 @@ import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player, RunningNodes, SimStage } from './player/player.ts'
 import type { LabDiagnostic, LabKeyPath, ReportDiagnostic } from './topology/diagnostics.ts'
+import type { LabMode } from './topology/mode.ts'
 import type { LabInput } from './topology/schema.ts'
-import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology/topology.ts'
+import type { LabAction, LabEvent, LabNode, Topology } from './topology/topology.ts'
 
 /** A feature of nodes and labs. */
 export interface LabFeature extends NodeFeature, LabHooks {}

@@ -1,7 +1,8 @@
 /** After any series of faults and repairs, `reset` gives a lab the routes, programs and reachability of its start. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import type { LabFileInput } from '../../src/entry/lab.ts'
-import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
+import type { LabMode } from '../../src/lab/topology/mode.ts'
+import type { Topology } from '../../src/lab/topology/topology.ts'
 import { Prng, seedOf } from '../../src/stack/base/prng.ts'
 import { titleWithSkipReason } from '../../src/stack/host/testing/requirements.ts'
 import { seedsOf } from '../support/run-size.ts'

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
-import { type LabMode, nodeOf } from '../topology/topology.ts'
+import type { LabMode } from '../topology/mode.ts'
+import { nodeOf } from '../topology/topology.ts'
 import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
 import { namespaceConfigOf } from './namespace-wiring.ts'
 

@@ -2,7 +2,8 @@
 import { resolve } from 'node:path'
 import { readLinkConf } from '../../node/links/wireguard-link.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import type { LabMode, LabNode } from '../topology/topology.ts'
+import type { LabMode } from '../topology/mode.ts'
+import type { LabNode } from '../topology/topology.ts'
 
 /**
  * Checks a node's `.conf` file.

@@ -32,12 +32,12 @@ import { type JournalSummary, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { publishedPorts } from '../state/published-ports.ts'
 import { cidrAddress } from '../topology/addressing.ts'
+import type { LabMode } from '../topology/mode.ts'
 import { endsHere, isRemotePair, machineOf, nodesHere, remoteDevice } from '../topology/placement.ts'
 import { hasCable, lowerOf, withStackedCuts } from '../topology/stacked-links.ts'
 import {
   FABRIC,
   type LabLink,
-  type LabMode,
   type LabNode,
   type NodeKind,
   namespaceName,

@@ -7,7 +7,8 @@ import { queryInprocVerdict, queryLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
 import type { PlayedLab } from '../play/play.ts'
-import { capabilitiesOf, type LabEvent, type LabNode } from '../topology/topology.ts'
+import { capabilitiesOf } from '../topology/mode.ts'
+import type { LabEvent, LabNode } from '../topology/topology.ts'
 import { type LabCaller, type LabFault, LabHandle, type LabProblem, type NodeRemedy } from './lab-handle.ts'
 
 export class LabInOneProcess extends LabHandle {

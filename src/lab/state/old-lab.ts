@@ -1,7 +1,8 @@
 /** Refuses a running lab of a release that is too old. Only `lab down` and `lab prune` work on one. */
 import { readLabOrigin } from '../../node/base/lab-origin.ts'
 import { isTooOld, PeerTooOldError, UPGRADE_HINT } from '../../stack/base/too-old.ts'
-import { capabilitiesOf, type Topology } from '../topology/topology.ts'
+import { capabilitiesOf } from '../topology/mode.ts'
+import type { Topology } from '../topology/topology.ts'
 import { JOURNAL_VERSION, type JournalSummary, readSummary } from './journal.ts'
 import type { LabDirectory } from './lab-directory.ts'
 

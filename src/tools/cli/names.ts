@@ -1,7 +1,8 @@
 /** Lists running nodes and labs, for shell completion and hints. */
 
 import { knownLabs, LabDirectory } from '../../lab/state/lab-directory.ts'
-import { capabilitiesOf, findLink, type Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf } from '../../lab/topology/mode.ts'
+import { findLink, type Topology } from '../../lab/topology/topology.ts'
 import { knownNodes } from '../../node/base/find-node.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import type { NamesKind, TypedLine } from './command.ts'

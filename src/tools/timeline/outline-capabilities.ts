@@ -1,6 +1,6 @@
 /** The capabilities of the lab that a timeline shows. An outline has only the mode, since recordings store it. */
 
-import { capabilitiesOf, type LabCapabilities, type LabMode } from '../../lab/topology/topology.ts'
+import { capabilitiesOf, type LabCapabilities, type LabMode } from '../../lab/topology/mode.ts'
 import type { Outline, OutlineNode } from '../../node/watch/entries.ts'
 
 /** False for one node that shows itself. */

@@ -1,7 +1,7 @@
 /** The actions that each kind of lab offers. */
 
 import { labActions } from '../../lab/file/events/actions.ts'
-import type { LabCapabilities } from '../../lab/topology/topology.ts'
+import type { LabCapabilities } from '../../lab/topology/mode.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 

@@ -1,6 +1,7 @@
 /** A feed gives the entries of a lab to a timeline or to a recording. */
 
-import { capabilitiesOf, type Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf } from '../../lab/topology/mode.ts'
+import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'

@@ -6,7 +6,7 @@ import { storiesOf } from '../../../test/support/lab/lab-stories.ts'
 import { FEATURES } from '../../entry/features.ts'
 import { parseLab } from '../../entry/lab.ts'
 import { simulateLab } from '../../lab/sim/lab.ts'
-import { capabilitiesOf } from '../../lab/topology/topology.ts'
+import { capabilitiesOf } from '../../lab/topology/mode.ts'
 import { checkLabEvent } from './abilities.ts'
 
 const LINK = '{name: w, endpoints: [a, b], impair: {delay: 10ms}, from: {b: {impair: {delay: 30ms}}}}'

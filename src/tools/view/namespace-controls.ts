@@ -1,6 +1,6 @@
 /** The controls of a lab in namespaces, on one machine or on several. They use commands and control ports. */
 
-import { capabilitiesOf } from '../../lab/topology/topology.ts'
+import { capabilitiesOf } from '../../lab/topology/mode.ts'
 import type { Features } from '../../node/features.ts'
 import { WHOLE_NODE } from '../timeline/api-types.ts'
 import { actionsOf, checkLabEvent, refusePace } from './abilities.ts'

@@ -2,7 +2,8 @@
 
 import type { LabHandle } from '../../lab/kinds/lab-handle.ts'
 import { type LabKind, labKind } from '../../lab/state/lab-kind.ts'
-import { capabilitiesOf, type Topology } from '../../lab/topology/topology.ts'
+import { capabilitiesOf } from '../../lab/topology/mode.ts'
+import type { Topology } from '../../lab/topology/topology.ts'
 import type { Features } from '../../node/features.ts'
 import type { Feed } from './feed.ts'
 import type { SimFeedOptions } from './sim-feed.ts'

@@ -1,7 +1,8 @@
 /** The events that a lab in real time can play. A simulation plays all. */
 
 import type { Features } from '../../../node/features.ts'
-import type { LabAction, LabMode } from '../../topology/topology.ts'
+import type { LabMode } from '../../topology/mode.ts'
+import type { LabAction } from '../../topology/topology.ts'
 import { rulesOf } from './actions.ts'
 
 const FAULTS = [

@@ -1,8 +1,9 @@
 /** Expands and checks a link's keys `driver` and `lower`. A lower link has no addresses, and no route leads over it. */
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { LabKeyPath, ReportDiagnostic } from '../../topology/diagnostics.ts'
+import type { LabMode } from '../../topology/mode.ts'
 import type { LabInput, LinkInput } from '../../topology/schema.ts'
-import type { LabLink, LabMode, LabNode } from '../../topology/topology.ts'
+import type { LabLink, LabNode } from '../../topology/topology.ts'
 
 type PairInput = Extract<LinkInput, { endpoints: unknown }>
 

@@ -9,8 +9,9 @@ import { WORKLOAD_FLOWS_MAX } from '../../../node/flows/orders.ts'
 import { rangeLength } from '../../../stack/base/text/name-range.ts'
 import { TEXT_BYTES_MAX } from '../../../stack/host/file/text-file.ts'
 import type { LabDiagnostic } from '../../topology/diagnostics.ts'
+import type { LabMode } from '../../topology/mode.ts'
 import { type LabInput, LINKS_MAX, type LinkInput, MEMBERS_MAX, NODES_MAX } from '../../topology/schema.ts'
-import type { LabEvent, LabMode } from '../../topology/topology.ts'
+import type { LabEvent } from '../../topology/topology.ts'
 import { requestedFlows } from '../events/workload-plan.ts'
 
 const sumOf = <T>(all: readonly T[], part: (one: T) => number): number =>
