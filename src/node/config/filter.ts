@@ -5,6 +5,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
 import type { InetStack } from '../../stack/inet/stack.ts'
+import { descriptionWithDefault } from '../services/options.ts'
 
 type FilteringNetwork = Partial<Pick<InetStack, 'filter'>>
 
@@ -27,7 +28,7 @@ const settings = v.strictObject({
         v.maxValue(2 ** 22, CONNECTIONS_MESSAGE),
       ),
     ),
-    v.description('Maximum number of connections that the filter tracks (65536)'),
+    descriptionWithDefault('Maximum number of connections that the filter tracks', 65_536),
   ),
 })
 

@@ -3,7 +3,7 @@
 type Form = Partial<Record<'wrapped' | 'value' | 'item' | 'literal', unknown>> & {
   readonly type?: string
   readonly default?: unknown
-  readonly pipe?: readonly { readonly description?: string }[]
+  readonly pipe?: readonly { readonly shownDefault?: string | number }[]
   readonly options?: readonly unknown[]
   readonly items?: readonly unknown[]
   readonly entries?: Readonly<Record<string, unknown>>
@@ -47,7 +47,7 @@ export function unknownKeys(schema: unknown, value: unknown, path: KeyPath = [])
   )
 }
 
-/** Returns the default of a key as text: the schema's own, or the figure at the end of its description, as `(64)`. */
+/** Returns the default of a key as text: the schema's own, or the one given to `descriptionWithDefault`. */
 export function defaultAt(schema: unknown, path: KeyPath): string | null {
   const key = String(path.at(-1))
   let at = formsAt(schema, path.slice(0, -1)).find(({ entries }) => entries?.[key])?.entries?.[key] as
@@ -55,10 +55,8 @@ export function defaultAt(schema: unknown, path: KeyPath): string | null {
     | undefined
   for (; at !== undefined; at = at.wrapped as Form | undefined) {
     if (['string', 'number', 'boolean'].includes(typeof at.default)) return String(at.default)
-    const figure = at.pipe
-      ?.map(({ description = '' }) => /\((\d[\w.]*)\)$/.exec(description)?.[1])
-      .findLast(Boolean)
-    if (figure !== undefined) return figure
+    const described = at.pipe?.findLast(({ shownDefault }) => shownDefault !== undefined)
+    if (described !== undefined) return String(described.shownDefault)
   }
   return null
 }

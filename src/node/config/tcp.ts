@@ -10,6 +10,7 @@ import {
   type TcpAmount,
 } from '../../stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
+import { descriptionWithDefault } from '../services/options.ts'
 
 type SettingInput = number | string | boolean
 
@@ -19,7 +20,7 @@ const INPUT_SCHEMAS = {
   count: v.union([v.number(), v.boolean()], 'must be a number, true or false'),
 } as const
 
-function setting(name: keyof TcpSettings, range: SettingRange): v.GenericSchema<SettingInput | undefined> {
+function setting(name: TcpAmount, range: SettingRange): v.GenericSchema<SettingInput | undefined> {
   const unit = range.unit === 'count' ? '' : range.unit === 'ms' ? ' ms' : ' bytes'
   return v.optional(
     v.pipe(
@@ -28,7 +29,7 @@ function setting(name: keyof TcpSettings, range: SettingRange): v.GenericSchema<
         value => findRangeProblem(value, range) === null,
         ({ input }) => findRangeProblem(input, range) ?? '',
       ),
-      v.description(`${range.text}: ${range.min} to ${range.max}${unit} (${TCP_SETTINGS[name]})`),
+      descriptionWithDefault(`${range.text}: ${range.min} to ${range.max}${unit}`, TCP_SETTINGS[name]),
     ),
   ) as v.GenericSchema<SettingInput | undefined>
 }

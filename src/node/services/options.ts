@@ -12,6 +12,13 @@ import { parseBytes } from '../../stack/base/text/quantities.ts'
 import { type Callers, DEFAULT_CALLERS, isAddressOrPrefix } from '../../stack/socket/caller-gate.ts'
 import type { NodeOutline, OptionProblem } from './declaration.ts'
 
+/**
+ * Describes a key whose default is applied by the code that reads it, and not by its schema. The manual shows the
+ * default after the text, and `putnext config why` reports it.
+ */
+export const descriptionWithDefault = <Input>(text: string, shownDefault: string | number) =>
+  Object.assign(v.description<Input, string>(`${text} (${shownDefault})`), { shownDefault })
+
 /** Schema for a size in bytes, written like `64MiB`. */
 export const size = (min: number, max: number) =>
   v.pipe(

@@ -7,7 +7,7 @@ import { declareClusterService } from '../../../distributed/serving/cluster-serv
 import { IDLE_MS } from '../../../node/base/packet-balancer.ts'
 import type { BalancedProtocol } from '../../../node/control/farm-messages.ts'
 import type { NodeOutline } from '../../../node/services/declaration.ts'
-import { wholeNumber } from '../../../node/services/options.ts'
+import { descriptionWithDefault, wholeNumber } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../../stack/socket/host.ts'
 import { HOPS_MAX } from '../../../stack/transport/settings.ts'
@@ -57,7 +57,7 @@ const backend = v.pipe(
         ),
         weight: v.pipe(
           v.optional(wholeNumber(1, WEIGHT_MAX)),
-          v.description('Share of the load, relative to the others (1)'),
+          descriptionWithDefault('Share of the load, relative to the others', 1),
         ),
         spare: v.pipe(
           v.optional(v.boolean()),

@@ -6,6 +6,7 @@ import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS, isDnsName } from '../../../.
 import { onUdpAndTcp } from '../../../../node/services/declaration.ts'
 import {
   addressNeedsKernel,
+  descriptionWithDefault,
   ipAddress,
   kernelKeys,
   portNumber,
@@ -41,7 +42,7 @@ const options = v.pipe(
           port: portOption(DNS_PORT, `Port on UDP and TCP (${DNS_PORT})`),
           tlsPort: v.pipe(
             v.optional(portNumber),
-            v.description(`TCP port for DNS over TLS, if the node has trust (${DNS_TLS_PORT})`),
+            descriptionWithDefault('TCP port for DNS over TLS, if the node has trust', DNS_TLS_PORT),
           ),
           ttl: v.pipe(
             v.optional(wholeNumber(0, TTL_SECONDS_MAX, TTL), TTL_SECONDS),

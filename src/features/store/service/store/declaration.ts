@@ -12,6 +12,7 @@ import { onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressHidesMember,
   addressNeedsKernel,
+  descriptionWithDefault,
   directoryOption,
   from,
   type KernelBinding,
@@ -120,7 +121,7 @@ const options = v.pipe(
           ),
           segmentBytes: v.pipe(
             v.optional(size(SEGMENT_BYTES_MIN, 2 ** 30)),
-            v.description('Size of each log file (16MiB)'),
+            descriptionWithDefault('Size of each log file', '16MiB'),
           ),
           snapshotBytes: snapshotBytesOption(
             'Log size that triggers a snapshot (64MiB). If the last snapshot was larger, its size ' +
