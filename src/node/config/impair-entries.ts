@@ -21,6 +21,13 @@ export function impairEntries(value: unknown, path: ConfigPath = []): ImpairEntr
   return path.at(isSide ? -2 : -1) === 'impair' ? [[path, record], ...inner] : inner
 }
 
+/** Whether an impairment in a node's file names a trace file that has not been read yet. */
+export function hasUnreadTrace(content: object): boolean {
+  // These two have no impairments, and in a large lab they have thousands of values.
+  const entries = impairEntries({ ...content, hosts: undefined, routes: undefined })
+  return entries.some(([, { trace, traceData }]) => typeof trace === 'string' && traceData === undefined)
+}
+
 /** Keys that only modify another. The module accepts them alone, since a lab may add the other one later. */
 const MODIFIERS = Object.entries({ jitterReorder: 'jitter', burst: 'rate', gap: 'reorder' })
 

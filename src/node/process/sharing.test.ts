@@ -107,6 +107,17 @@ it('refuses a request that is not known to be safe', () => {
 })
 
 describe('SharedConfigs', () => {
+  it('reads the trace files that a configuration names without their data', async ({ onTestFinished }) => {
+    const directory = mkdtempSync(join(tmpdir(), 'traces-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const file = join(directory, 'node.json')
+    writeFileSync(join(directory, 'a.trace'), '1\n2\n')
+    const links = [{ ...TUN, modules: [{ impair: { trace: 'a.trace' } }] }]
+    writeFileSync(file, JSON.stringify(nodeWith({ links })))
+    const config = await new SharedConfigs(FEATURES).read(file, '/run/netns/a')
+    expect(config.links[0]!.modules).toMatchObject([{ options: { traceData: expect.any(String) } }])
+  })
+
   it('keeps equal tables of hosts once, and checks every other table', async () => {
     const configs = new SharedConfigs(FEATURES)
     const check = (address: string) => configs.check(nodeWith({ hosts: { b: [address] } }), '/run/netns/a')

@@ -11,7 +11,7 @@ import {
   stateDirectory,
 } from '../../../node/base/state-dir.ts'
 import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
-import { orphanImpairKeys } from '../../../node/config/impair-entries.ts'
+import { hasUnreadTrace, orphanImpairKeys } from '../../../node/config/impair-entries.ts'
 import {
   ownFileOf,
   type SemanticError,
@@ -172,11 +172,11 @@ async function readConfig(
   text: string,
   local: LocalFile | undefined,
 ): Promise<NodeConfig> {
-  const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
-  const config = lacksTraces ? null : validNodeConfig(features, parseGenerated(text))
+  const config = validNodeConfig(features, parseGenerated(text))
   // A lab has checked its impairments itself, together with its events.
   const isOfLab = process.env[BOARD_VARIABLE] !== undefined
-  if (config !== null && (isOfLab || orphanImpairKeys(config).length === 0)) return config
+  if (config !== null && !hasUnreadTrace(config) && (isOfLab || orphanImpairKeys(config).length === 0))
+    return config
   if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../../node/config/config.ts')
