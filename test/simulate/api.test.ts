@@ -241,6 +241,7 @@ describe('a failure', () => {
     ['start a host first', {}, sim => sim.faults({ for: '1s', kinds: ['crash'] })],
     ['start two hosts', {}, sim => sim.host('a', {}).then(() => sim.faults({ for: '1s' }))],
     ['simulate: link', { link: { loss: 'much' } }],
+    ['simulate: link.trace: ', { link: { trace: 'none.trace' } }, pair],
     ['limit: must be a time', { limit: 'long' }],
     ['"soon" must be a time', {}, sim => sim.sleep('soon')],
     ['there is no file', {}, sim => sim.host('a', 'none.js')],

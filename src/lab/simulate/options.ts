@@ -1,7 +1,8 @@
 /** The options of simulated tests. They are checked as lab files are. */
 
 import * as v from 'valibot'
-import { ConfigError, ConfigFile } from '../../node/config/yaml-reader.ts'
+import type { KeyPath } from '../../node/config/schema-keys.ts'
+import { ConfigError, ConfigFile, formatKeyPath } from '../../node/config/yaml-reader.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { parseTimeMs } from '../../stack/base/text/units.ts'
@@ -248,15 +249,24 @@ export function refuse(message: string): never {
 
 const YAML_ADVICE = /; write (each entry as "KEY|\[.*\], or begin each entry).*/g
 
+/** The option `link` becomes every link of the lab, and most of its keys go under `impair`. */
+function optionPath(path: KeyPath): KeyPath {
+  const [key, index, ...rest] = path
+  if (key !== 'links' || typeof index !== 'number') return path
+  return ['link', ...(rest[0] === 'impair' ? rest.slice(1) : rest)]
+}
+
 /** Gives a value to a reader of files. Its diagnostics lose their lines and columns, which only a file has. */
 export function readAsFile<T>(call: string, value: unknown, read: (text: string) => T): T {
   try {
     return read(JSON.stringify(value))
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    const lines = error.problems.map(({ where, message }) => `${call}: ${where && `${where}: `}${message}`)
-    const text = lines.join('\n').replace(YAML_ADVICE, '')
-    return refuse(text.replace(/links\[\d+\](\.impair)?/g, 'link'))
+    const lines = error.byPath().map(({ path, message }) => {
+      const where = formatKeyPath(optionPath(path))
+      return `${call}: ${where && `${where}: `}${message}`
+    })
+    return refuse(lines.join('\n').replace(YAML_ADVICE, ''))
   }
 }
 
