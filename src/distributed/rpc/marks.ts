@@ -1,6 +1,6 @@
 /** Marks of calls. A call's xid and program name its marks on both sides. */
 
-import type { MarkWatcher } from '../../stack/base/mark.ts'
+import { type CallStep, callMarkName, type MarkWatcher } from '../../stack/base/mark.ts'
 import { counted } from '../../stack/base/text/quantities.ts'
 import type { ClientCall } from './client/call.ts'
 import type { RpcError } from './outcome.ts'
@@ -18,16 +18,14 @@ const DUPLICATES: Partial<Record<CallVerdict, string>> = {
   'in-progress': 'the first one still runs',
 }
 
-type Step = 'call' | 'run' | 'answer'
-
 function markStep(
   watcher: MarkWatcher,
   { name, program }: Procedure,
   xid: number,
   step: {
     text: (call: string) => string
-    name?: Step
-    after?: Step | undefined
+    name?: CallStep
+    after?: CallStep | undefined
     unansweredBy?: string | undefined
   },
 ): void {
@@ -37,8 +35,8 @@ function markStep(
   watcher.mark({
     kind: 'call',
     text: text(`${name} ${number}`),
-    ...(is && { name: `${is} ${program} ${number}` }),
-    ...(after && { because: [`${after} ${program} ${number}`] }),
+    ...(is && { name: callMarkName(is, `${program} ${number}`) }),
+    ...(after && { because: [callMarkName(after, `${program} ${number}`)] }),
     ...(unansweredBy && { misses: unansweredBy }),
   })
 }

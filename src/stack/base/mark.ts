@@ -24,6 +24,15 @@ export type MarkKind = (typeof MARK_KINDS)[number]
  */
 export const HELD_NAME = 'held'
 
+/** First words of the names of an RPC's marks: the client sends the call, and the server runs and answers it. */
+export type CallStep = 'call' | 'run' | 'answer'
+
+/** Name of the mark of a step, which is the same on both sides and in recordings. @param call - identifies the call */
+export const callMarkName = (step: CallStep, call: string): string => `${step} ${call}`
+
+export const isCallStep = (name: Mark['name'], step: CallStep): boolean =>
+  name?.startsWith(callMarkName(step, '')) === true
+
 /** Role of a node while a link of it has an `impair` that was pushed by hand. The role's part is the link's name. */
 export const IMPAIRED_ROLE = 'impaired'
 

@@ -1,5 +1,5 @@
 /** Finds the causes of an event. A cause is proved if a mark names it, a message shows it, or a fault forces it. */
-import { HELD_NAME } from '../../stack/base/mark.ts'
+import { HELD_NAME, isCallStep } from '../../stack/base/mark.ts'
 import type { WhyReply } from './api-types.ts'
 import { CauseList, type KnownEvents, quoted, SIBLINGS_MAX } from './cause-list.ts'
 import type { Describer } from './describe.ts'
@@ -123,7 +123,7 @@ class CauseFinder {
       const mark = table.markAt(trigger)
       const isOfSeries =
         kind[trigger] === kind[index] && mark?.causes.length === 0 && mark.misses === undefined
-      if (!isOfSeries && !mark?.name?.startsWith('call ')) break
+      if (!isOfSeries && !isCallStep(mark?.name, 'call')) break
       trigger = list.triggerOf(trigger)
     }
     return trigger
@@ -135,7 +135,7 @@ class CauseFinder {
     const { lane, kind, us } = table.columns
     const next = this.list.lookback.next(index, us[index]! + REPLY_US, at => lane[at] === lane[index])
     const reply = kind[next] === CALL ? table.markAt(next) : null
-    const start = reply?.name?.startsWith('answer ') ? (reply.causes[0] ?? -1) - table.first : -1
+    const start = reply && isCallStep(reply.name, 'answer') ? (reply.causes[0] ?? -1) - table.first : -1
     return start < index ? start : -1
   }
 

@@ -66,6 +66,9 @@ export function replacedProtocol(
   return place
 }
 
+/** Why a transport does not run. The web UI knows the event by these words, since an event has no other data. */
+export const NOT_CHOSEN = 'the key "replace" does not name it'
+
 /** An empty key, or one naming an alternative, is a choice. One naming only the other protocol may be an oversight. */
 export function reportUnused(
   runtime: Runtime,
@@ -75,7 +78,7 @@ export function reportUnused(
   const { place } = REPLACEABLE.find(({ ip }) => 'ip' in over && over.ip === ip)!
   const running = replace[place] ?? `the built-in ${place.toUpperCase()}`
   const mayBeForgotten = replace[place] === undefined && Object.keys(replace).length > 0
-  const text = `${name} does not run: the key "replace" does not name it, so the node uses ${running}`
+  const text = `${name} does not run: ${NOT_CHOSEN}, so the node uses ${running}`
   runtime.event(mayBeForgotten ? 'warn' : 'info', 'module.unused', text)
 }
 

@@ -41,14 +41,15 @@ const happen = (what: string): Promise<boolean> => perform('happen', { what })
 
 interface ActionProps {
   /** An event in the words of a lab file. */
-  readonly what: string
+  readonly event: readonly [action: string, ...rest: string[]]
   readonly kind?: 'harms' | 'mends'
   readonly children: string
 }
 
 /** A button for an event, if the lab can play it. */
-function Action({ what, kind, children }: ActionProps): VNode | null {
-  if (!can(what.split(' ')[0]!)) return null
+function Action({ event, kind, children }: ActionProps): VNode | null {
+  if (!can(event[0])) return null
+  const what = event.join(' ')
   return (
     <button type="button" class={kind} title={what} onClick={() => happen(what)}>
       {children}
@@ -67,12 +68,12 @@ function PartitionActions({ node, moment }: { readonly node: string; readonly mo
   return (
     <>
       {!isAlone(moment, node) && lab.outline.nodes.length > 1 && (
-        <Action what={['partition', ...others.filter(Boolean), node].join(' ')} kind="harms">
+        <Action event={['partition', ...others.filter(Boolean), node]} kind="harms">
           {`Cut ${node} off`}
         </Action>
       )}
       {moment.partition !== null && (
-        <Action what="heal" kind="mends">
+        <Action event={['heal']} kind="mends">
           Heal the partition
         </Action>
       )}
@@ -163,32 +164,32 @@ function NodeActions({ name, moment }: { readonly name: string; readonly moment:
   return (
     <div class="actions">
       {state === 'dead' && (
-        <Action what={`start ${name}`} kind="mends">
+        <Action event={['start', name]} kind="mends">
           Start
         </Action>
       )}
       {state === 'paused' && (
-        <Action what={`continue ${name}`} kind="mends">
+        <Action event={['continue', name]} kind="mends">
           Continue
         </Action>
       )}
       {state === 'runs' && Object.values(at?.roles ?? {}).includes(UNHEALTHY_ROLE) && (
-        <Action what={`restart ${name}`} kind="mends">
+        <Action event={['restart', name]} kind="mends">
           Restart
         </Action>
       )}
-      {state === 'runs' && <Action what={`pause ${name}`}>Pause</Action>}
+      {state === 'runs' && <Action event={['pause', name]}>Pause</Action>}
       {state !== 'dead' && (
-        <Action what={`kill ${name}`} kind="harms">
+        <Action event={['kill', name]} kind="harms">
           Kill
         </Action>
       )}
       <PartitionActions node={name} moment={moment} />
       {[...new Set(at?.traffic?.map(({ target }) => target))].map(target => (
-        <Action key={target} what={`reset ${target}`} kind="mends">{`Repair ${target}`}</Action>
+        <Action key={target} event={['reset', target]} kind="mends">{`Repair ${target}`}</Action>
       ))}
       {at?.pings?.map(peer => (
-        <Action key={peer} what={`stop-ping ${name} ${peer}`}>{`Stop pinging ${peer}`}</Action>
+        <Action key={peer} event={['stop-ping', name, peer]}>{`Stop pinging ${peer}`}</Action>
       ))}
     </div>
   )
@@ -221,17 +222,17 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
       <div class="actions">
         {member !== null && <PartitionActions node={member} moment={moment} />}
         {member === null && moment.partition !== null && (
-          <Action what="heal" kind="mends">
+          <Action event={['heal']} kind="mends">
             Heal the partition
           </Action>
         )}
         {state?.isCut && !(isPair && parted) && (
-          <Action what={`join ${name}`} kind="mends">
+          <Action event={['join', name]} kind="mends">
             Join
           </Action>
         )}
         {!state?.isCut && (
-          <Action what={`cut ${name}`} kind="harms">
+          <Action event={['cut', name]} kind="harms">
             {isPair ? 'Cut' : 'Cut the whole segment'}
           </Action>
         )}
@@ -240,7 +241,7 @@ export function LinkCard({ link, member, moment }: LinkCardProps): VNode {
           ends.map((node, i) => (
             <Action
               key={node}
-              what={`cut ${name} from=${node}`}
+              event={['cut', name, `from=${node}`]}
               kind="harms"
             >{`Cut ${node} → ${ends[1 - i]}`}</Action>
           ))}
@@ -264,13 +265,13 @@ function Impairments({ name, moment }: { readonly name: string; readonly moment:
   return (
     <>
       <div class="actions">
-        <Action what={`impair ${name} keep=yes delay=100ms rate=1mbit`}>Slow down</Action>
-        <Action what={`impair ${name} keep=yes loss=20%`}>Lose 20 %</Action>
-        <Action what={`reset ${name}`} kind="mends">
+        <Action event={['impair', name, 'keep=yes', 'delay=100ms', 'rate=1mbit']}>Slow down</Action>
+        <Action event={['impair', name, 'keep=yes', 'loss=20%']}>Lose 20 %</Action>
+        <Action event={['reset', name]} kind="mends">
           As in the file
         </Action>
         {state?.impair && (
-          <Action what={`clear ${name}`} kind="mends">
+          <Action event={['clear', name]} kind="mends">
             Clear
           </Action>
         )}

@@ -6,6 +6,7 @@ import { syntaxReport } from '../../../node/modules/load-errors.ts'
 import type { MarkEntry } from '../../../node/watch/entries.ts'
 import { stackOf } from '../../../stack/base/stack-trace.ts'
 import type { UnusedMemberError } from '../../../stack/checks/definition.ts'
+import { NOT_CHOSEN } from '../../../stack/inet/custom/replacement.ts'
 import type { CodeMistake } from '../../timeline/api-types.ts'
 
 /** Lines that are shown before and after the wrong one. */
@@ -84,7 +85,7 @@ export function warningDiagnostic(
   files: readonly string[],
 ): CodeMistake | null {
   // A lab may run a transport on only some of its nodes. The others log that, and the timeline has no levels.
-  if (!WARNING.test(event) || text.includes('the key "replace" does not name it')) return null
+  if (!WARNING.test(event) || text.includes(NOT_CHOSEN)) return null
   // A running node does not record where a module last used a message.
   const hint =
     event === 'module.leak' ? 'to find the line, run "putnext module check" on its file' : undefined
