@@ -173,9 +173,16 @@ it.each([1, 80])('files of another identity are refused, after %i commands', asy
     '/list has the data of the list todo, not of the list done',
   )
   await stop(3)
-  await expect(world.start(memberConfig(3, { directory: '/list' }))).rejects.toThrow(
-    "the store's directory has the data of the list todo",
-  )
+  for (const replicated of [true, false])
+    await expect(world.start(memberConfig(3, { directory: '/list', replicated }))).rejects.toThrow(
+      "the store's directory has the data of the list todo",
+    )
+})
+
+it('files of an unreplicated store are refused', async () => {
+  await world.start(memberConfig(4, { directory: '/list', replicated: false }))
+  await world.stop('n4')
+  await expect(start(4)).rejects.toThrow('/list has the data of a store')
 })
 
 it('a node that runs something else is refused, or else applies nothing', async () => {

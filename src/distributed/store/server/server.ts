@@ -16,6 +16,7 @@ import type { ReplicatedKind, StateOptions } from '../replication/replicated-sta
 import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/supervisor.ts'
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
+import { refuseIfUnreplicated } from './folder-kind.ts'
 import { type CallerOf, guarded } from './guarded.ts'
 import { InternalAccess, type InternalAccessOptions, type Mac } from './internal-access.ts'
 import { LoggedAuth } from './logged-auth.ts'
@@ -318,11 +319,13 @@ const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> =
   membersIn,
   async restore(journal, options) {
     const restored = await restore(journal)
+    const cluster = restored.state.cluster || (await clusterIn(journal))
+    await refuseIfUnreplicated(journal, restored, options.folder)
     const logged = new LoggedAuth(restored.state.people, restored.applied)
     return {
       onLogged: (index, entry) => logged.add(index, entry),
       members: restored.members,
-      cluster: restored.state.cluster || (await clusterIn(journal)),
+      cluster,
       join: log => Store.join({ ...own, ...options }, log, restored, logged),
     }
   },

@@ -67,6 +67,7 @@ import type { ApplyResult, StoreState } from '../state/state.ts'
 import type { AuthTable } from '../users/auth-table.ts'
 import { applyEntry, Commands } from './commands.ts'
 import { Compactor, type CompactorOptions } from './compactor.ts'
+import { refuseReplicated } from './folder-kind.ts'
 import { JointTxns } from './joint-txns.ts'
 import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
@@ -176,11 +177,11 @@ export class Store implements ReplicatedState {
     const journal = await Journal.open({ ...rest, owner: name })
     try {
       const restored = await restore(journal)
-      if (restored.members !== null) throw replicatedFolderError(options.folder)
+      if (restored.members !== null) await refuseReplicated(journal, options.folder)
       const xdr = new XdrBytes()
       let replayedBytes = 0
       for await (const { data } of journal.read(restored.applied + 1)) {
-        if (!isCommand(data)) throw replicatedFolderError(options.folder)
+        if (!isCommand(data)) await refuseReplicated(journal, options.folder)
         applyEntry(restored.state, xdr, data, () => {})
         replayedBytes += data.length
       }
@@ -551,10 +552,4 @@ const maybeWritten = (cause: StackError): StackError =>
     cause,
     mayHaveRun: true,
     hint: 'the change may have been done: close the store, open it again, and read the key to find out',
-  })
-
-/** Returns the error for opening a replica as a single-node store, which could diverge from the other replicas. */
-const replicatedFolderError = (folder: string): StackError =>
-  new StackError('ERR_CONFLICT', `the store in ${folder} is replicated`, {
-    hint: 'write "replicated: true" in the configuration of this one, too',
   })
