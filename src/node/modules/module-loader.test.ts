@@ -1,7 +1,7 @@
 // @module-tag long
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { checkNodeConfig, Node } from '../../entry/node.ts'
 import { loadModuleFile } from './module-loader.ts'
@@ -16,6 +16,7 @@ afterEach(() => rmSync(directory, { recursive: true }))
 
 function write(name: string, ...lines: readonly string[]): string {
   const path = join(directory, name)
+  mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, lines.join('\n'))
   return path
 }
@@ -92,4 +93,23 @@ describe('node/module-loader', () => {
       message: expect.stringContaining('bad.mjs:2 does not load') as string,
     })
   })
+})
+
+it.each([
+  ['tenth', '.', "name the module's file: tenth/tenth.ts"],
+  ['./tenth', '.', "name the module's file: tenth/tenth.ts"],
+  ['tenth/', '.', "name the module's file: tenth/tenth.ts"],
+  ['tenth', 'tenth', "name the module's file: tenth.ts"],
+  ['./', 'tenth', "name the module's file: tenth.ts"],
+  ['renamed', '.', "name the module's file: renamed/hop.mjs"],
+  ['./loose', '.', "name the module's file: loose/loose.mjs"],
+  ['other', '.', "other is a folder: name the module's file in it"],
+  ['./broken', '.', 'its package.json must name a file that exists: "exports": "./hop.mjs"'],
+  ['absent', '.', 'install it there: npm install absent'],
+])('the hint for the module %s in the folder %s', async (name, folder, hint) => {
+  write('tenth/package.json', '{"name": "tenth", "exports": "./tenth.js"}')
+  write('renamed/package.json', '{"name": "hop", "exports": "./hop.mjs"}')
+  write('broken/package.json', '{"name": "broken", "exports": "./gone.js"}')
+  for (const file of ['tenth/tenth.ts', 'renamed/hop.mjs', 'loose/loose.mjs', 'other/notes.txt']) write(file)
+  await expect(loadModuleFile(name, join(directory, folder))).rejects.toMatchObject({ hint })
 })

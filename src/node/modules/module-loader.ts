@@ -1,6 +1,6 @@
 /** Loads a user's protocol modules: ES modules that export one or more ModuleInfo objects. */
 
-import { realpathSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { fileFrames, lineInFile, locationOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
@@ -21,7 +21,7 @@ import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
 import { type FileRun, fileRuns, importedFiles, stackTraceFiles } from './error-origin.ts'
 import { editedImports, type FileVersion, importCurrent, versionAt } from './file-versions.ts'
-import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
+import { findModuleFile, isModulePath, isTypeScript, mounted, sourceHint } from './module-path.ts'
 import { useVersion } from './old-versions.ts'
 import { providePutnext } from './own-package.ts'
 import { trackAsyncOrigins } from './stray-faults.ts'
@@ -186,6 +186,10 @@ export async function loadModuleFile(
 
 export function noModuleFile(name: string, directory: string): StackError {
   const path = resolve(directory, name)
+  const hint =
+    sourceHint(name, directory) ??
+    (existsSync(`${path}/`) ? `${name} is a folder: name the module's file in it` : null)
+  if (hint !== null) return new StackError('ERR_NOT_FOUND', `there is no module file ${path}`, { hint })
   if (isModulePath(name) && !name.startsWith('@'))
     return new StackError('ERR_NOT_FOUND', `there is no module file ${path}`)
   return new StackError(
