@@ -4,7 +4,14 @@ import { NoSuchLab } from '../../node/base/find-node.ts'
 import type { Features } from '../../node/features.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { describeLinkChoices, findLink, type Topology } from '../topology/topology.ts'
+import {
+  describeLinkChoices,
+  describeMissingLink,
+  findLink,
+  linksOf,
+  nodeIndex,
+  type Topology,
+} from '../topology/topology.ts'
 import { knownLabs, LabDirectory } from './lab-directory.ts'
 
 function looksLikeFile(word: string): boolean {
@@ -52,18 +59,30 @@ function resolve(
       hint: `choose one: ${found.map(one => `${one.lab}/${one.name}`).join(', ')}`,
     })
   }
-  const choice =
-    noun === 'link' && topologies.map(topology => describeLinkChoices(topology, name)).find(Boolean)
-  if (choice) throw new StackError('ERR_NOT_FOUND', `${word}: ${choice}`)
   if (noun === 'link' && labs.includes(word))
     throw new StackError('ERR_NOT_FOUND', `${word} is a lab, not a link`, {
       hint: `name a lab with --lab ${word}`,
     })
+  if (noun === 'link') refuseNodesForLink(topologies, word, name)
   throw new NoSuchLab(`no lab that is up has a ${noun} ${word}`, {
     hint:
       known.length === 0
         ? 'bring a lab up with: putnext lab up FILE'
         : didYouMean(name, [...new Set(known.map(one => one.name))]),
+  })
+}
+
+/** @throws StackError `ERR_NOT_FOUND` if `name` is one node, or two nodes without exactly one link between them */
+function refuseNodesForLink(topologies: readonly Topology[], word: string, name: string): void {
+  const problem = [describeLinkChoices, describeMissingLink]
+    .flatMap(describe => topologies.map(topology => describe(topology, name)))
+    .find(Boolean)
+  if (problem) throw new StackError('ERR_NOT_FOUND', `${word}: ${problem}`)
+  const topology = topologies.find(one => nodeIndex(one, name) >= 0)
+  if (topology === undefined) return
+  const example = linksOf(topology, name).find(({ kind }) => kind === 'pair')
+  throw new StackError('ERR_NOT_FOUND', `${word} is a node, not a link`, {
+    hint: `write a link as A--B${example === undefined ? '' : `, such as ${example.name}`}`,
   })
 }
 

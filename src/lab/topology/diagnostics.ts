@@ -15,7 +15,10 @@ export function attempt<T>(make: () => T, otherwise: T, path: LabKeyPath, compla
   try {
     return make()
   } catch (error) {
-    complain(path, (error as Error).message)
+    const { message } = error as Error
+    // The path is shown before the message, so the message need not begin with its last key.
+    const key = `${path.at(-1)}: `
+    complain(path, message.startsWith(key) ? message.slice(key.length) : message)
     return otherwise
   }
 }

@@ -175,7 +175,7 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
     await own.controls.happen('cut b--a')
     await queryLab(directory, 'impair a--b delay=5ms')
     await expect(own.controls.happen('start a')).rejects.toThrow('a runs')
-    await expect(own.controls.happen('cut a--c')).rejects.toThrow('there is no link')
+    await expect(own.controls.happen('cut a--c')).rejects.toThrow('no link joins a and c')
     await own.controls.happen('kill c')
     expect(own.faults).toEqual(['cut a--b', 'impair a--b delay=5ms', 'kill c'])
     await own.push('a', 'eth0', 'null')

@@ -11,6 +11,7 @@ import { MissingImpairSetting, parseImpairOptions } from '../../../stack/module/
 import { checkImpairValues } from '../../../stack/module/impair/impair-values.ts'
 import {
   describeLinkChoices,
+  describeMissingLink,
   findLink,
   type LabAction,
   type LabEvent,
@@ -149,7 +150,8 @@ function checkTargets(features: Features, event: LabEvent, topology: Topology): 
     throw new RangeError(
       `${action} takes one of NODE, NODE:PORT, PEER--NODE and PEER--NODE:PORT, with nodes of the lab`,
     )
-  if (!enough) throw new RangeError(`${action} takes ${count} ${isOpen ? 'or more ' : ''}${kind}`)
+  const form = kind === 'link' ? ', written as A--B' : ''
+  if (!enough) throw new RangeError(`${action} takes ${count} ${isOpen ? 'or more ' : ''}${kind}${form}`)
   const known = (kind === 'link' ? topology.links : topology.nodes).map(({ name }) => name)
   const names = targets.flatMap(target =>
     kind === 'ranges' ? nodesIn(target) : kind === 'groups' ? target.split(',') : [target],
@@ -157,7 +159,10 @@ function checkTargets(features: Features, event: LabEvent, topology: Topology): 
   for (const name of names)
     if (kind === 'link' ? !known.includes(name) : nodeIndex(topology, name) < 0)
       throw new RangeError(
-        (kind === 'link' && (describeLinkChoices(topology, name) || nodeForLink(topology, action, name))) ||
+        (kind === 'link' &&
+          (describeLinkChoices(topology, name) ||
+            describeMissingLink(topology, name) ||
+            nodeForLink(topology, action, name))) ||
           `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,
       )
   const idle = names.find(name => rules.isProgram && nodeOf(topology, name).kind === 'switch')

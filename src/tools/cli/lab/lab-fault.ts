@@ -25,10 +25,16 @@ import { FAULT_FLAGS } from './fault-flags.ts'
 
 export const faultActions = (features: Features): string[] => ['down', 'up', ...labActions(features).keys()]
 
+const UNDO_WORDS = ['undo', 'revert', 'repair']
+const UNDO_HINT =
+  '"reset" undoes all faults. "up" undoes "down", "clear" undoes "impair", "heal" undoes "partition", ' +
+  '"continue" undoes "pause", and "start" undoes "kill", "stop" and "power-off"'
+
 function parseAction(features: Features, word: string): LabAction {
   const action = actionWord(word) as LabAction
   if (labActions(features).has(action)) return action
-  throw new UsageError(`there is no fault "${word}"`, didYouMean(word, faultActions(features)))
+  const hint = UNDO_WORDS.includes(word) ? UNDO_HINT : didYouMean(word, faultActions(features))
+  throw new UsageError(`there is no fault "${word}"`, hint)
 }
 
 const actionWords = (action: LabAction, args: Arguments): readonly string[] =>
@@ -79,6 +85,13 @@ function resolveTargets(
     throw kind === 'groups'
       ? new UsageError('groups are missing', 'as: partition n1 n2,n3')
       : new UsageError(`a ${kind === 'link' ? kind : 'node'} is missing`)
+  if (kind === 'link' && words.length > 1)
+    throw new UsageError(
+      `${args.required('ACTION')} takes one link`,
+      words.length === 2 && !words.some(word => word.includes('--'))
+        ? `write a link as one word, A--B: ${words[0]}--${words[1]!.split('/').at(-1)}`
+        : 'write a link as one word, A--B, and run one command for each link',
+    )
   let lab = args.string('lab')
   const nameOf = (word: string): string => {
     const resolve = kind === 'link' ? resolveLabLink : resolveLabNode
