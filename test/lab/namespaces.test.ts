@@ -84,7 +84,9 @@ describe.skipIf(reason !== '')(titleWithSkipReason('lab in namespaces, kernel ho
     Array.from({ length: 60 }).some(() => reaches(from, to, 1))
 
   it('up is seen by ip netns, twice is a no-op that says so, down leaves nothing and may be repeated', async () => {
-    expect(await bringUp(FEATURES, topology, options())).toBe('up')
+    const progress: string[] = []
+    expect(await bringUp(FEATURES, topology, { ...options(), say: text => progress.push(text) })).toBe('up')
+    expect(progress).toContainEqual(expect.stringMatching(/^made 5 namespaces and /))
     const made = ['pnt-a', 'pnt-b', 'pnt-c', 'pnt-d', 'pnt-fabric']
     expect(hostState(shim!, 'pnt', state.path).namespaces).toEqual(made)
     expect(run('ip', ['netns']).text).toContain('pnt-a')

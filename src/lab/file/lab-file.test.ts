@@ -305,7 +305,7 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     [
       'impairments that are none',
       'nodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {delay: soon}}]',
-      'links[0].impair: impair: delay: "soon" is not a time such as 10ms',
+      'links[0].impair: delay: "soon" is not a time such as 10ms',
     ],
     ['a third end', 'nodes: {a: , b: , c: }\nlinks: [{endpoints: [a, b, c]}]', 'a link has two ends'],
     [
@@ -363,6 +363,7 @@ describe('lab/lab-file: what is refused, with line and column', () => {
     ['at 5: heal', 'not a time'],
     ['at 5s: brake a--b', 'there is no event "brake"'],
     ['at 5s: cut a--c', 'there is no link "a--c"'],
+    ['at 5s: cut a b', 'cut takes 1 link, written as A--B'],
     ['at 5s: cut a', 'a is a node: name a link such as a--b, or a port such as a:80'],
     ['at 5s: cut a--b:99999', '99999 is not a port'],
     ['at 5s: impair a--b --delay 5ms', 'an event has no flags: write delay=VALUE'],

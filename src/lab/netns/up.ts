@@ -211,7 +211,8 @@ async function makeLab(
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
   setFlowHashes(site, topology, warn)
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
-  say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
+  const namespaces = kernelObjects.filter(({ kind }) => kind === 'namespace')
+  say(`made ${counted(namespaces.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories: memoryIds } = readSummary(directory.journal)
   const context: LabProcessContext = { features, site, directory, topology, memoryIds }
   const lab = new RunningLab(features, topology.name, options.shim, options.state, true)

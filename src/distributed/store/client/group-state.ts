@@ -41,6 +41,8 @@ export const hasJoined = (
   { id, name, address, votes }: MemberInfo,
 ): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
 
+export const formatLag = (behind: number): string => `${behind} ${behind === 1 ? 'entry' : 'entries'} behind`
+
 export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wording: GroupWording): Blocker {
   const blocker = (message: string, remedy: string): Blocker => ({
     code: 'ERR_TIMED_OUT',
@@ -54,6 +56,6 @@ export function notJoinedReason({ id, silent, behind, votes }: MemberInfo, wordi
       hint: `start the members that are down: ${wording.command('members')} shows them`,
     }
   if (silent) return blocker('it does not answer', 'start it')
-  if (behind > 0) return blocker(`it is ${behind} entries behind`, 'look at its log, its disk and its link')
+  if (behind > 0) return blocker(`it is ${formatLag(behind)}`, 'look at its log, its disk and its link')
   return blocker('it has the log, and the leader has not promoted it', 'look at its log')
 }

@@ -1,6 +1,7 @@
 /** `putnext cluster`: manages which nodes share a store or a state machine. */
 import { isIP } from 'node:net'
 import { Group } from '../../../distributed/store/client/group.ts'
+import { formatLag } from '../../../distributed/store/client/group-state.ts'
 import { formatMemberId } from '../../../distributed/store/protocol/member-names.ts'
 import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
 import {
@@ -235,6 +236,6 @@ function formatMember(
   const roleText = !votes ? 'is catching up, and has no vote yet' : hasLeader ? 'follows' : 'has a vote'
   const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : roleText
   const label = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
-  const lag = behind > 0 ? `, ${behind} entries behind` : ''
+  const lag = behind > 0 ? `, ${formatLag(behind)}` : ''
   return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${label}${lag}`
 }

@@ -2,6 +2,7 @@
 
 import type { Survivor } from '../../../../distributed/campaign/recovery.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { formatLag } from '../../../../distributed/store/client/group-state.ts'
 import { Leases } from '../../../../distributed/store/lease/index.ts'
 import { MemberStage, type MembersReply } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
@@ -103,7 +104,7 @@ export function memberSurvivors(members: readonly NodeHost[]): Survivor[] {
     if (listed?.votes !== true) throw new Error('it has no vote')
     if (listed.silent) throw new Error('it does not answer its leader')
     if (listed.behind > 0 && appliedBy(leader) - listed.behind < dueIndex)
-      throw new Error(`it is ${listed.behind} entries behind`)
+      throw new Error(`it is ${formatLag(listed.behind)}`)
   }
   return members.map(node => ({ name: `the member ${node.name}`, use: () => check(node) }))
 }
