@@ -2,8 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Journal } from '../journal/journal.ts'
-import { isCommand } from '../raft/members.ts'
-import { clusterIn, type RestoredStore } from './restored.ts'
+import { clusterIn } from './restored.ts'
 
 /** A member's log must not be continued alone: it would diverge from the other members' logs. */
 export async function refuseReplicated(journal: Journal, folder: string): Promise<never> {
@@ -17,13 +16,7 @@ export async function refuseReplicated(journal: Journal, folder: string): Promis
 }
 
 /** A log with data but no members has no leader to commit it, and can neither begin a group nor join one. */
-export async function refuseIfUnreplicated(
-  journal: Journal,
-  { members, applied }: RestoredStore,
-  folder: string,
-): Promise<void> {
-  if (members !== null || journal.lastIndex === 0) return
-  for await (const { data } of journal.read(applied + 1, false)) if (!isCommand(data)) return
+export function refuseUnreplicated(folder: string): never {
   throw new StackError(
     'ERR_CONFLICT',
     `${folder} holds an unreplicated store, which cannot be opened with "replicated: true"`,

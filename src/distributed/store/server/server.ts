@@ -9,6 +9,7 @@ import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
 import { LEVEL } from '../protocol/levels.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { type MembersReply, StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
+import { isCommand } from '../raft/members.ts'
 import { groupService } from '../replication/group-service.ts'
 import type { ReplicaSettings } from '../replication/replica.ts'
 import { ReplicaSupervisor } from '../replication/replica-supervisor.ts'
@@ -16,7 +17,7 @@ import type { ReplicatedKind, StateOptions } from '../replication/replicated-sta
 import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/supervisor.ts'
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
-import { refuseIfUnreplicated } from './folder-kind.ts'
+import { refuseUnreplicated } from './folder-kind.ts'
 import { type CallerOf, guarded } from './guarded.ts'
 import { InternalAccess, type InternalAccessOptions, type Mac } from './internal-access.ts'
 import { LoggedAuth } from './logged-auth.ts'
@@ -319,14 +320,19 @@ const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> =
   membersIn,
   async restore(journal, options) {
     const restored = await restore(journal)
-    const cluster = restored.state.cluster || (await clusterIn(journal))
-    await refuseIfUnreplicated(journal, restored, options.folder)
     const logged = new LoggedAuth(restored.state.people, restored.applied)
+    let hasMembers = restored.members !== null
     return {
-      onLogged: (index, entry) => logged.add(index, entry),
+      onLogged(index, entry) {
+        hasMembers ||= !isCommand(entry.data)
+        logged.add(index, entry)
+      },
       members: restored.members,
-      cluster,
-      join: log => Store.join({ ...own, ...options }, log, restored, logged),
+      cluster: restored.state.cluster || (await clusterIn(journal)),
+      join(log) {
+        if (!hasMembers && journal.lastIndex > 0) refuseUnreplicated(options.folder)
+        return Store.join({ ...own, ...options }, log, restored, logged)
+      },
     }
   },
 })
