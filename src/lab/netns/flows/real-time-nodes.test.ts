@@ -26,6 +26,7 @@ it.each([
   })
   mkdirSync(join(state, 'lab'), { mode: 0o700 })
   if (code !== null) await once(node.listen(new LabDirectory('lab').socket('a')), 'listening')
-  const topology = { name: 'lab', mode: 'netns', nodes: [], hosts: [] } as unknown as Topology
+  const nodes = [{ name: 'a', kind: 'stack' }]
+  const topology = { name: 'lab', mode: 'netns', nodes, hosts: [] } as unknown as Topology
   await expect(new RealTimeNodes(topology, null, () => {}).channel('a', 'sink')).rejects.toThrow(reason)
 })
