@@ -237,7 +237,7 @@ describe('wireguard: changes', () => {
     net.host = address => ({ ...host(address), kind: 'portable' })
     server = net.add(2, peerSection(1))
     server.carrier.aliases.push(outerEndpoint(SECOND))
-    Object.defineProperty(server.carrier, 'called', { get: () => null, set: () => {} })
+    Object.defineProperty(server.carrier, 'localOutlet', { get: () => null, set: () => {} })
     guardClient()
     client.send(innerPacket(1, 2))
     net.advance(30)
