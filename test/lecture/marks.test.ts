@@ -49,7 +49,7 @@ describe('marks of a replicated store', () => {
 
   it('show why a leader that is cut off steps down, and the entries that it loses', async () => {
     const text = readFileSync(pathOf('dying-leader'), 'utf8')
-    const events = ['3s: hold anna n1', '3100ms: partition n1,anna n2,n3', '5300ms: heal']
+    const events = ['3s: hold anna n1', '3100ms: partition n1,anna n2,n3', '5800ms: heal']
     const cut = text.replace(/ {2}- at 3s.*/s, events.map(event => `  - at ${event}\n`).join(''))
     const { marks } = await marksOf(parseLab('cut.yaml', cut), 7)
     const winner = marks.find(({ text }) => text === 'leads in term 2')!.node

@@ -83,7 +83,7 @@ describe.skipIf(reason !== '')(titleWithSkipReason('the whole process tree of a 
     [
       'the lease runs out',
       ({ lease }) => Object.assign(lease, { ms: 0 }),
-      { exitCode: -1, trouble: 'it was killed because the store did not answer in time' },
+      { exitCode: -1, failure: 'it was killed because the store did not answer in time' },
     ],
     [
       'its guard is killed',
