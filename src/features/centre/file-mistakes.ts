@@ -1,4 +1,4 @@
-/** What the centre knows of a node's file before it assigns it: its mistakes, and what a change restarts. */
+/** The centre's checks of a node's file before it is assigned: its mistakes, and the restarts that it needs. */
 
 import { validNodeConfig } from '../../node/config/semantic-checks.ts'
 import type { Features } from '../../node/features.ts'

@@ -3,7 +3,7 @@
 /** Where a lab runs: in network namespaces (`netns`), in one process (`inproc`), or in virtual time (`sim`). */
 export type LabMode = 'netns' | 'inproc' | 'sim'
 
-/** What a lab can do in its mode, on however many machines it runs. Callers ask for these, and not for the mode. */
+/** Capabilities of a lab's mode, the same on one machine and on several. Callers test these, not the mode. */
 export interface LabCapabilities {
   /** Each node has a network namespace. A node of the kind `linux` is then a kernel host, and not a stack. */
   readonly hasNamespaces: boolean

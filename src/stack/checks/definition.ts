@@ -9,7 +9,7 @@ import { copySite, resultError, shown } from '../base/user-code.ts'
 import { mustBeName } from '../streams/registry.ts'
 import { type Hooks, KINDS, type Kind } from './kinds.ts'
 
-/** What the checker of definitions needs. Code that does not run in a stack, such as a state machine, has only this. */
+/** The fields needed to check a definition. Code that does not run in a stack, such as a state machine, has only this. */
 export type DefinitionRules = Omit<Kind, 'failure'>
 
 export type DefinitionMembers = Readonly<Record<string, unknown>>
